@@ -311,8 +311,8 @@ struct FileFilter {
         // The reader may learn that one of these is set. Any other word can be a secret itself.
         static const KeySet known = key_set(
             "alias args body cipassword client-key comment description entrypoint env header "
-            "http_proxy key lxc.environment notes-template options otel-headers server sshkeys tfa "
-            "token url");
+            "http_proxy key lxc.environment mailto notes-template options otel-headers server "
+            "sshkeys tfa token url");
         const std::string_view key = key_of_line(text);
         if (text.empty() || has_key(named, key) ||
             (is_comment_key(key) && named.contains("comments")))

@@ -104,6 +104,22 @@ def test_names_stay_text_and_a_huge_edit_has_every_path(node):
         assert line.isprintable() and len(line) < 1000
 
 
+def test_a_restart_flushes_no_position_and_loses_no_edit(node):
+    journal = journald.Journald(node)
+    node.start_daemon(*ON)
+    os.makedirs(f"{node.tree}/nodes/n1")
+    forks.restart_daemon(node, *ON)
+    position = cfs.read(f"{node.disk()}/audit-position")
+    cfs.replace(f"{node.tree}/nodes/n1/lrm_status", b"{}")
+    forks.hand_over(node, *ON)
+    assert cfs.read(f"{node.disk()}/audit-position") == position
+    cfs.replace(f"{node.tree}/last.cfg", b"just before the restart")
+    forks.hand_over(node, *ON)
+    ask(node, "status")
+    node.stop_daemon()
+    assert paths(journal).count("last.cfg") == 1
+
+
 def test_the_longest_paths_fit_into_entries(node):
     journal = journald.Journald(node)
     node.start_daemon(*ON, "--durability", "relaxed")

@@ -18,7 +18,7 @@ import cfs
 import cluster
 import ipc_client
 import machines
-from harness import prerequisites
+from harness import forks, prerequisites
 from test_cluster import cfsgate, check_equal, check_values_and_log, path, read, status, sync, write
 from test_cluster_changes import addresses, conf_of, give_addresses, links_of
 
@@ -417,3 +417,18 @@ def test_the_original_follows_the_cluster_manager():
         assert machines.has_all(first, writer.stop())
         for name in writer.written[-10:]:
             assert read(third, name).decode() == name
+
+
+def test_a_reinstalled_node_without_guests_joins_beside_pmxcfs():
+    with cluster.Cluster(3, agents=False) as ring:
+        ring.start_daemons()
+        forks.await_group(*ring.nodes)
+        cfs.wait_for(lambda: forks.content(ring[1], "cluster-id"), "the cluster ID", 30, every=0.1)
+        for number in range(10):
+            forks.save(ring[1], "nodes/n3/qemu-server/300.conf", f"cores: {number}\n")
+        ring[2].stop_daemon()
+        ring[2].start_daemon(command=cluster.forking(PEER))
+        forks.reinstall(ring[3], "installed.cfg")
+        cfs.wait_for(lambda: forks.cluster_status(ring[3]).get("quorate"), "n3 joins", 60, 0.2)
+        assert forks.content(ring[3], "nodes/n3/qemu-server/300.conf") == "cores: 9\n"
+        assert "before-join-" in forks.cfsgate(ring[3], "snapshot", "list")

@@ -145,6 +145,24 @@ def test_a_stale_survivor_wins_by_its_version_and_the_others_outlive_it(ring):
     await_forks(ring.nodes[:2], 0)
 
 
+@pytest.mark.long
+def test_a_survivor_of_clean_shutdowns_wins_against_one_save_at_boot(ring):
+    for number in (1, 2):
+        ring[number].stop_daemon()
+    await_group(ring[3])  # its epoch begins while corosync still counts the others
+    recover_guest_on_survivor(ring, lock=lambda node: None)
+    beat(ring[3], 20)
+    ring[3].kill()
+    for number in (1, 2):
+        ring[number].restart()
+    await_group(ring[1], ring[2], ack_limit="none")
+    save(ring[1], "at-boot.cfg", "confirmed")
+    ring[3].restart()
+    await_group(*ring.nodes)
+    assert content(ring[1], GUEST("n3"))
+    await_forks(ring.nodes, 2)
+
+
 def test_a_forced_node_that_was_only_behind_is_denied_its_lock_for_a_moved_guest(ring):
     save(ring[1], "ha/resources.cfg", "vm: 100\n\tstate started\n")
     take_lock(ring[3])

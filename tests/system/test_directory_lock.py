@@ -137,6 +137,19 @@ def test_other_users_cannot_lock_the_directory(make_daemon):
         assert stat.S_IMODE(os.stat(daemon.state).st_mode) == 0o700
 
 
+def test_other_users_reach_no_file_whatever_its_mode(make_daemon):
+    daemon = make_daemon()
+    cfs.write(f"{daemon.state}/restored", b"secret")
+    cfs.run("chmod", "-R", "a+rX", daemon.state, check=True)
+
+    def can_read(gid):
+        return cfs.run("setpriv", "--reuid=65534", f"--regid={gid}", "--clear-groups", "cat",
+                       "restored", cwd=daemon.state).returncode == 0
+    assert can_read(65534)
+    with daemon:
+        assert not can_read(65534) and not can_read(0)
+
+
 def test_check_start_does_not_update_the_record_of_config_db(make_daemon):
     """It runs without the lock, alongside a daemon that writes the same record."""
     daemon = make_daemon()

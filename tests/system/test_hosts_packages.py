@@ -199,6 +199,16 @@ def test_a_mount_unit_of_an_export_that_is_off_is_to_be_disabled(debian):
         findings.cure(n1, "mount-unit-stopped", "systemctl disable '.*'")
 
 
+def test_an_installation_after_a_purge_leaves_port_2049_to_the_host(proxmox):
+    n1 = start(proxmox)
+    n1("apt remove cfsgate-pmxcfs; apt purge cfsgate")
+    assert n1("ls /etc/cfsgate") == "cfsgate.conf.defaults"
+    n1("apt install ./cfsgate_*.deb ./cfsgate-pmxcfs_*.deb")
+    assert nfs_port(n1) == 12049
+    n1("apt remove cfsgate-pmxcfs; apt purge cfsgate; dpkg --purge cfsgate-pmxcfs")
+    assert not n1.succeeds("test -e /etc/cfsgate")
+
+
 def test_a_migrated_node_leaves_port_2049_to_the_host(proxmox):
     n1 = start(proxmox)
     n1("ln -s /usr/lib/systemd/system/ssh.service "

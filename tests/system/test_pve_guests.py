@@ -8,6 +8,23 @@ from harness.pve_comparison import compare
 
 pytestmark = [pytest.mark.proxmox, pytest.mark.needs(*pve_cluster.NEEDS), pytest.mark.seconds(1500)]
 
+# Migrates a VM to n2, and is killed with its helpers before or after a call of the named function.
+KILLED_MIGRATION = r"""
+use PVE::CLI::qm;
+my ($vmid, $when, $function) = @ARGV;
+my $real = \&$function;
+*$function = sub { $real->(@_) if $when eq "after"; syswrite(STDOUT, "killed\n"); kill(9, 0) };
+setpgrp();
+PVE::RPCEnvironment->setup_default_cli_env();
+PVE::QemuMigrate->migrate("n2", undef, $vmid, {online => 1});
+"""
+# For each VM: where its migration ends, and the number of the node that then has its configuration.
+MIGRATION_ENDS = {100: ("after", "PVE::QemuMigrate::phase1", 1),
+                  101: ("after", "PVE::QemuMigrate::phase2_start_local_cluster", 1),
+                  102: ("before", "PVE::QemuMigrate::phase3", 1),
+                  103: ("after", "PVE::AbstractConfig::move_config_to_node", 2),
+                  104: ("before", "PVE::QemuServer::vm_stop", 2)}
+
 
 def test_live_migration():
     def scenario(pve):
@@ -18,6 +35,30 @@ def test_live_migration():
         pve.wait_writable(pve.nodes)
         pve[2].sh("qm migrate 100 n1 --online")
         assert pve.hosts_of(100) == ["n1"]
+
+    compare(scenario, count=2)
+
+
+def test_a_migration_that_is_killed_and_unlocked_fences_nobody():
+    def scenario(pve):
+        for vmid in MIGRATION_ENDS:
+            pve.add_guest(vmid, pve[1])
+        pve.start_ha()
+        pve.may_run_twice = set(MIGRATION_ENDS)
+        for vmid, (when, function, owner) in MIGRATION_ENDS.items():
+            printed = pve[1].exec("perl", "-e", KILLED_MIGRATION, str(vmid), when, function,
+                                  timeout=300).stdout
+            assert "killed\n" in printed, printed
+            pve[owner].sh(f"qm unlock {vmid}")
+        assert pve.doubled_guests() == {101, 102, 103, 104}
+        # A state sync that finds the leftovers has not caused them.
+        for node in pve.nodes:
+            node.sh("systemctl restart pve-cluster")
+            pve.wait_writable(pve.nodes)
+        await_lrm_rounds(pve, 14)  # until a paused target is reported, and then the watchdog's time
+        for vmid, (_, _, owner) in MIGRATION_ENDS.items():
+            if vmid in pve.doubled_guests():
+                pve[3 - owner].sh(f"kill -9 $(cat /run/qemu-server/{vmid}.pid)")
 
     compare(scenario, count=2)
 

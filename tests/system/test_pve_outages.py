@@ -124,8 +124,9 @@ def test_two_nodes_start_their_guests_again_before_they_reach_the_survivor():
         # The survivor has its own guest, so its HA lock is in both states and outlasts the sync.
         recover_on_survivor(pve, hosts=pve.nodes)
         pve.may_run_twice = {100, 200}
-        return_without_link(pve, 150)
-        pve.wait(lambda: pve.doubled_guests() == {100, 200}, 120, "both sides run the guests")
+        # A minute later, their manager would recover the survivor's guest with a confirmed save.
+        return_without_link(pve, 0)
+        pve.wait(lambda: pve.doubled_guests() == {100, 200}, 300, "both sides run the guests")
         pve.heal()
         if pve.daemon == "cfsgate":
             pve.wait(lambda: all(reports_doubled_guests(pve, node) for node in pve.nodes), 45,

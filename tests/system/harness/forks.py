@@ -47,6 +47,22 @@ def restart_daemon(node, *arguments):
     node.start_daemon(*arguments)
 
 
+def hand_over(node, *arguments):
+    previous = node.daemon
+    node.start_daemon("--take-over", *arguments)
+    previous.wait(60)
+
+
+def reinstall(node, path):
+    """The node runs standalone, saves one file, and gets its corosync.conf by hand."""
+    node.stop_daemon()
+    node.exec("sh", "-c", "rm -r /var/lib/pve-cluster/*", check=True)
+    node.start_daemon("--local")
+    save(node, path, "from the installation\n")
+    save(node, "corosync.conf", node.cluster.corosync_conf())
+    restart_daemon(node)
+
+
 def force_quorum(node):
     cfs.wait_for(lambda: node.exec("corosync-quorumtool", "-e", "1").returncode == 0
                  and node.ring() == (True, 1), "forced quorum", 30, every=0.2)

@@ -18,6 +18,7 @@ TEMPLATES = {
         "scsi3: rbd:pool/disk:key=$==\nscsi4: /dev/sdb,secret=$\nscsi5: u:$@nas:/disk\n"
         "ide2: https://nas/a.iso?token=$,media=cdrom\nide3: https://nas/$/a.iso,media=cdrom\n"
         "boot: order=scsi0;net0\ncicustom: user=local:snippets/a.yml\n"
+        "meta: creation-qemu=11.1.3,ctime=1795000000,rtime=1795000000123,uid=aaaabbbbccccddddeeee\n"
         "future: $\n$: 1\n$\n\n[first]\n#$\nmemory: 512\n[special:cloudinit]\ncipassword: $\n",
     "nodes/n1/lxc/200.conf":
         "env: TOKEN=$\nentrypoint: /bin/app --key $\nlxc.environment: KEY=$\nlxc.init.cmd: $\n"
@@ -32,7 +33,7 @@ TEMPLATES = {
     "notifications.cfg":
         "webhook: chat\n\turl https://hooks.example.org/$\n\theader name=X-Api-Key,value=&\n"
         "\tbody &\n\tcomment $\n\tmethod post\n\ngotify: g\n\tserver https://g/?token=$\n\n"
-        "smtp: s\n\tauthor $\n",
+        "smtp: s\n\tauthor $\n\tmailto push+$@example.org\n",
     "storage.cfg": "cifs: nas\n\tserver nas\n\toptions key=$\n\tpassword $\n\tkeyring $\n"
                    "\tusername bob%$\n\tencryption-key $\n\nvendor: $\n\tapi_secret $\n"
                    "\tcontent images\n\npbs: p\n\tusername a@pbs!t\n"
@@ -44,7 +45,8 @@ TEMPLATES = {
     "status.cfg": "influxdb: db\n\tport 8086\n\ttoken $\n\tapi-path-prefix $\n\n"
                   "opentelemetry: o\n\totel-headers &\n\totel-path /$\n"
                   "\totel-resource-attributes &\n",
-    "jobs.cfg": "vzdump: nightly\n\tschedule sat 02:00\n\tcomment $\n\tnotes-template $\n",
+    "jobs.cfg": "vzdump: nightly\n\tschedule sat 02:00\n\tcomment $\n\tnotes-template $\n"
+                "\tmailto $@example.org\n",
     "vzdump.conf": "script: /hook.sh $\nexclude-path: /tmp\n",
     "vzdump.cron": "0 2 * * * root vzdump --notes-template $\n",
     "replication.cfg": "local: 100-0\n\ttarget n2\n\tcomment $\n",

@@ -81,6 +81,27 @@ TEST_F(FileSystemTest, TheTreeHoldsWhatItMay) {
     EXPECT_EQ(code_of(write(*g.file, 4000, "x")), kOk);
 }
 
+TEST_F(FileSystemTest, HaHasABoundedReserveHoweverFullTheTreeIs) {
+    const FileId locks = make_directory(make_directory(kRootId, "priv"), "lock");
+    const FileId node = make_directory(make_directory(kRootId, "nodes"), "n1");
+    const FileId ha = make_directory(kRootId, "ha");
+    const std::string mebibyte(1 << 20, 'x');
+    for (int i = 0; i < 9; ++i) make_file(node, "copy" + std::to_string(i), mebibyte);
+    options.tree_bytes_max = options.entries_max = 1;
+    start();
+    EXPECT_EQ(code_of(create(ha, "resources.cfg.tmp.1")), Errno::NoSpace);
+    EXPECT_EQ(code_of(create(node, "lrm_status.bak")), Errno::NoSpace);
+    make_file(ha, "manager_status.tmp.1", mebibyte);
+    make_file(ha, "crm_commands", mebibyte);
+    for (int i = 0; i < 6; ++i) make_file(node, "lrm_status.tmp." + std::to_string(i), mebibyte);
+    EXPECT_EQ(code_of(truncate(make_file(node, "lrm_status"), 1)), Errno::NoSpace);
+
+    for (int i = 9; i < 1023; ++i)
+        test::apply_alone(*store, MakeDirectory{"priv/lock/" + std::to_string(i)});
+    EXPECT_EQ(code_of(mkdir(locks, "ha_manager_lock")), kOk);
+    EXPECT_EQ(code_of(mkdir(locks, "one_too_many")), Errno::NoSpace);
+}
+
 TEST_F(FileSystemTest, Statistics) {
     make_file(kRootId, "f", std::string(5000, 'x'));
     const FileSystemStatistics statistics = files->statfs();

@@ -3,7 +3,9 @@
 
 #include <gtest/gtest.h>
 
+#include "store/base/files.h"
 #include "tests/support/store_directory.h"
+#include "tests/support/vectors.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
@@ -75,6 +77,71 @@ TEST_F(StrayGuestFinderTest, AGuestThatMigratedHereEarlierIsReportedWithoutThatD
     EXPECT_EQ(report_after(kShort), "");
     configure("n2", "cores: 1\n");
     EXPECT_EQ(report_after(kShort), "n2");
+}
+
+class DisplacedGuestsTest : public StrayGuestFinderTest {
+protected:
+    void restart() {
+        record = std::make_unique<DisplacedGuests>(*store, "n1", file, null_logger());
+    }
+    bool is_displaced() { return record->still_running({guest}, Uptime(9000)).contains(100); }
+    void begin_transfer() {
+        configure("n1", "cores: 1\n");
+        restart();
+        record->before_transfer(Uptime(5000));
+    }
+    void displace() {
+        begin_transfer();
+        EXPECT_FALSE(is_displaced());
+        configure("n2", "cores: 1\n");
+        record->after_transfer(Uptime(5000));
+    }
+
+    std::string file = directory.path() + "/displaced-guests";
+    std::unique_ptr<DisplacedGuests> record;
+};
+
+TEST_F(DisplacedGuestsTest, ACrashDuringATransferLosesNoGuestAndAddsNone) {
+    begin_transfer();
+    configure("n2", "cores: 1\n");
+    restart();
+    EXPECT_TRUE(is_displaced());
+
+    begin_transfer();
+    restart();
+    configure("n2", "cores: 1\n");
+    EXPECT_FALSE(is_displaced());
+    EXPECT_FALSE(exists(file));
+}
+
+TEST_F(DisplacedGuestsTest, TheVerdictEndsWithTheProcessOrWhenTheConfigurationReturns) {
+    displace();
+    EXPECT_TRUE(record->still_running({}, Uptime(4000)).empty());
+    EXPECT_TRUE(is_displaced()) << "that list was older than the transfer";
+    configure("n1", "cores: 1\n");
+    EXPECT_FALSE(is_displaced());
+    configure("n2", "cores: 1\n");
+    EXPECT_FALSE(is_displaced());
+
+    displace();
+    guest.started = Uptime(5010);
+    EXPECT_FALSE(is_displaced());
+    EXPECT_TRUE(record->is_empty());
+}
+
+TEST_F(DisplacedGuestsTest, Format1IsReadAndNoOtherTextFencesANode) {
+    const std::string text =
+        test::take(read_small_file(test::data_path("formats/displaced-guests-1/displaced-guests")));
+    const auto read = [&](const std::string& content) {
+        test::take(write_file_atomically(file, content, 0600, Flush::No));
+        restart();
+        return record->still_running({guest, {200, GuestType::Lxc}}, Uptime(9000));
+    };
+    const Displacements expected{{100, {GuestType::Qemu, Uptime(5000), true}},
+                                 {200, {GuestType::Lxc, Uptime(7000), false}}};
+    EXPECT_EQ(read(text), expected);
+    for (const std::string& other : {std::string(), "x" + text, text + "3", text.substr(0, 38)})
+        EXPECT_TRUE(read(other).empty()) << other;
 }
 
 }  // namespace

@@ -29,12 +29,17 @@ public:
         std::vector<std::function<void()>> held;
         {
             const MutexLock lock(mutex_);
-            holding_ = false;
+            holding_ = is_behind_ = false;
             held.swap(held_);
         }
         for (const auto& one : held) one();
     }
     void set_quorate(bool quorate) { quorate_ = quorate; }
+    /// Until release(), as a node that has gained quorum and awaits its state sync.
+    void fall_behind() {
+        is_behind_ = true;
+        hold();
+    }
     void lose_outcomes() { losing_ = true; }
     void throw_at_submit(bool on) { throwing_ = on; }
     std::size_t held() const {
@@ -43,6 +48,10 @@ public:
     }
 
     bool quorate() const override { return quorate_; }
+    bool shows_quorum() const override { return quorate_ && !is_behind_; }
+    void catch_up(replication::SyncCompletion done) override {
+        if (!is_behind_ || !keep([done] { done({}); })) done({});
+    }
     void submit(replication::Submission submission, replication::Completion done) override {
         if (throwing_) throw std::runtime_error("thrown by a test");
         if (losing_) return done(fail(Errno::TimedOut));
@@ -69,6 +78,7 @@ private:
 
     std::unique_ptr<replication::Sequencer> real_;
     std::atomic<bool> quorate_{true};
+    std::atomic<bool> is_behind_{false};
     std::atomic<bool> losing_{false};
     std::atomic<bool> throwing_{false};
     mutable Mutex mutex_;

@@ -79,6 +79,21 @@ TEST_F(SessionChangesTest, ACloseWaitsForTheDisk) {
     sequencer.release();
 }
 
+TEST_F(SessionChangesTest, AnOpenForWritingWaitsForTheSyncAndResolvesItsPathAgain) {
+    sequencer.fall_behind();
+    ASSERT_EQ(walk(2, {"d", "f"}), 0);
+    ASSERT_EQ(walk(3, {"d", "f"}), 0);
+    client->send(Type::Tlopen, 1, Fields().u32(2).u32(kOpenWriteOnly | kOpenAppend));
+    EXPECT_EQ(open(3, 0), 0) << "readers do not wait";
+    EXPECT_FALSE(client->has_answer(1));
+    make(Delete{"d/f"});
+    make_file("d/f", "new");
+    sequencer.release();
+    ASSERT_EQ(client->receive(1).error(), 0);
+    ASSERT_EQ(write(2, 0, "+"), 0);
+    EXPECT_EQ(content("d/f"), "new+");
+}
+
 TEST_F(SessionChangesTest, AppendingIgnoresTheOffset) {
     ASSERT_EQ(walk(2, {"d", "f"}), 0);
     ASSERT_EQ(open(2, kOpenWriteOnly | kOpenAppend), 0);

@@ -307,6 +307,15 @@ TEST_F(LineageKeeperTest, OnlyAMajoritysSavesMayOvertakeTheLineageButAllLocksMay
         EXPECT_FALSE(test::take(keeper.before_changes(begin.basis, true)));
     }
 
+    EXPECT_FALSE(test::take(keeper.before_changes(Basis::Quorum, false))) << "only saves lower it";
+    for (const Basis weaker : {Basis::Quorum, Basis::Forced}) {
+        const LineageWrite lowered = test::take(keeper.before_changes(weaker, true)).value();
+        EXPECT_EQ(lowered.wait, Fully);
+        EXPECT_EQ(lowered.file.record.lineage.epochs.back().basis, weaker);
+        test::take(keeper.write(lowered));
+        EXPECT_FALSE(test::take(keeper.before_changes(Basis::Majority, true))) << "it never rises";
+    }
+
     test::take(keeper.write(test::take(keeper.begin(BeginEpoch())).value()));
     EXPECT_EQ(test::take(keeper.before_changes(Basis::Forced, false)).value().wait, Briefly);
     EXPECT_EQ(test::take(keeper.before_changes(Basis::Forced, true)).value().wait, Fully);

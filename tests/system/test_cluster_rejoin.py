@@ -1,0 +1,282 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a state sync does to the writers and the guests of the node that receives it."""
+import concurrent.futures
+import errno
+import os
+import sys
+import time
+
+import pytest
+
+import cfs
+import cluster
+import nfs_rpc
+from harness.forks import (await_forks, await_group, cfsgate, cluster_status, content,
+                           force_quorum, hand_over, reinstall, restart_daemon, save)
+
+pytestmark = [pytest.mark.ci, pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster"),
+              pytest.mark.seconds(300)]
+
+GUEST = "nodes/{}/qemu-server/{}.conf".format
+LOCK = "priv/lock/ha_agent_n3_lock"
+# It is halted while the file VMID.halted exists.
+FAKE_QEMU = """
+import json, os, socket, sys
+base = sys.argv[2].removesuffix(".pid")
+os.makedirs(os.path.dirname(base), exist_ok=True)
+server = socket.create_server(base + ".qmp", family=socket.AF_UNIX)
+with open(sys.argv[2], "w") as file:
+    os.setuid(int(sys.argv[3]))
+    print(os.getpid(), file=file)
+while True:
+    with server.accept()[0] as peer:
+        peer.send(b'{"QMP": {}}\\r\\n{"event": "STOP"}\\r\\n')
+        while request := peer.recv(4096):
+            status = {"running": not os.path.exists(base + ".halted")}
+            result = status if b"query-status" in request else {}
+            peer.send(json.dumps({"return": result}).encode() + b"\\r\\n")
+"""
+# Its connection is never accepted, and so has no owner.
+FAKE_MONITOR = """
+import os, signal, socket, sys
+os.setuid(int(sys.argv[2]))
+name = f"\\0/var/lib/lxc/{sys.argv[1]}/command"
+server = socket.create_server(name, family=socket.AF_UNIX)
+client = socket.socket(socket.AF_UNIX)
+client.connect(name)
+signal.pause()
+"""
+
+
+@pytest.fixture(scope="module")
+def running():
+    with cluster.Cluster(3, agents=False) as ring:
+        ring.start_daemons()
+        await_group(*ring.nodes, ack_limit="none")
+        cfs.wait_for(lambda: content(ring[1], "cluster-id"), "the cluster ID", 30, every=0.1)
+        for directory in (LOCK, "nodes/n1/qemu-server", "nodes/n1/lxc"):
+            os.makedirs(f"{ring[3].tree}/{directory}")
+        yield ring
+
+
+@pytest.fixture
+def ring(running):
+    await_group(*running.nodes, ack_limit="none")
+    await_forks(running.nodes, 0)
+    return running
+
+
+def isolate_n3(ring):
+    await_group(*ring.nodes)
+    ring.partition([1, 2], [3])
+    ring.wait_ring([3], quorate=False)
+    await_group(ring[1], ring[2])
+
+
+def connect_over_nfs(node):
+    def connect():
+        with open(f"/proc/{node.init.pid}/ns/net", "rb") as network:
+            assert cfs.libc.setns(network.fileno(), 0) == 0
+        return nfs_rpc.as_root(2049)
+    with concurrent.futures.ThreadPoolExecutor(1) as thread:
+        return thread.submit(connect).result()
+
+
+# --- Writers ---
+
+def test_writes_wait_for_the_sync_and_resolve_their_paths_again(ring):
+    n1, n2, n3 = ring.nodes
+    # Each has its own directory, because the kernel locks it during a rename or a creation.
+    commands = {"overwritten": "echo n3 >f", "appended": "echo n3 >>f", "deleted": "echo n3 >>f",
+                "moved": "mv f g", "truncated": "truncate -s 1 f", "recreated": "echo n3 >$PWD/g"}
+    for name in commands:
+        save(n3, f"{name}/f", "old\n")
+    n3.stop_daemon()
+    await_group(n1, n2)
+    n1.exec("rm", "-r", "/etc/pve/recreated", check=True)
+    for name in commands:
+        save(n1, f"{name}/f", "new\n")
+    os.unlink(f"{n1.tree}/deleted/f")
+    for node in (n1, n2):
+        node.stop_daemon()
+
+    n3.start_daemon()
+    cfs.wait_for(lambda: cluster_status(n3).get("awaits_sync"), "n3 awaits its peers", 30, 0.05)
+    writers = [n3.spawn("bash", "-ec", f"cd /etc/pve/{name}; {command}")
+               for name, command in commands.items()]
+    cfs.wait_for(lambda: cluster_status(n3)["held"] == len(writers), "all writers wait", 30, 0.05)
+    for node in (n1, n2):
+        node.start_daemon(wait=False)
+    assert [writer.wait(60) for writer in writers] == [0] * len(writers), n3.log("spawn")
+    await_group(*ring.nodes)
+    expected = {"overwritten/f": "n3\n", "appended/f": "new\nn3\n", "deleted/f": "n3\n",
+                "moved/g": "new\n", "truncated/f": "n", "recreated/g": "n3\n"}
+    assert {path: content(n1, path) for path in expected} == expected
+
+
+def test_only_a_file_that_a_sync_has_removed_refuses_writes_also_after_a_handover(ring):
+    n1, _, n3 = ring.nodes
+    files = {name: os.open(f"{n3.tree}/open-{name}", os.O_RDWR | os.O_CREAT | os.O_APPEND)
+             for name in ("replaced", "deleted", "moved", "edited", "unlinked")}
+    await_group(*ring.nodes)
+    os.unlink(f"{n1.tree}/open-unlinked")
+    isolate_n3(ring)
+    save(n1, "open-replaced", "new")
+    os.unlink(f"{n1.tree}/open-deleted")
+    os.rename(f"{n1.tree}/open-moved", f"{n1.tree}/open-elsewhere")
+    cfs.write(f"{n1.tree}/open-edited", b"new")
+    with cfs.raises(errno.EACCES):
+        os.write(files["edited"], b"without quorum")
+    ring.heal()
+    for step in (lambda node: None, hand_over):
+        step(n3)
+        await_group(*ring.nodes)
+        for name in ("replaced", "deleted"):
+            with cfs.raises(errno.ESTALE):
+                os.write(files[name], b"+")
+            with cfs.raises(errno.ESTALE):
+                os.ftruncate(files[name], 1)
+        for name in ("moved", "edited", "unlinked"):
+            os.write(files[name], b"+")
+    assert os.pread(files["unlinked"], 9, 0) == b"++"
+    for descriptor in files.values():
+        os.close(descriptor)
+    assert [content(n1, f"open-{name}") for name in ("replaced", "elsewhere", "edited")] == [
+        "new", "++", "new++"]
+
+
+def test_a_write_does_not_reach_the_file_that_has_its_inode_number_after_a_split_brain(ring):
+    n1, _, n3 = ring.nodes
+    isolate_n3(ring)
+    force_quorum(n3)
+    cfs.write(f"{n1.tree}/winner", b"intact")
+    cfs.write(f"{n3.tree}/loser", b"")
+    with open(f"{n3.tree}/loser", "r+b", buffering=0) as file, connect_over_nfs(n3) as nfs:
+        assert os.fstat(file.fileno()).st_ino == os.stat(f"{n1.tree}/winner").st_ino
+        handle = nfs.walk("loser")
+        ring.heal()
+        await_group(*ring.nodes)
+        with cfs.raises(errno.ESTALE):
+            file.write(b"FUSE")
+        assert nfs.ask("write", handle, 0, b"NFS")["status"] == nfs_rpc.STALE
+        assert nfs.ask("write", nfs.walk("winner"), 6, b"!")["status"] == nfs_rpc.OK
+        cfs.write(f"{n3.tree}/winner", b"!", os.O_WRONLY | os.O_APPEND)
+    assert content(n1, "winner") == "intact!!"
+    cfsgate(n3, "merge", "--discard")
+
+
+# --- Guests ---
+
+def start_vm(node, vmid, uid=0):
+    pid_file = f"/run/qemu-server/{vmid}.pid"
+    vm = node.spawn(sys.executable, "-c", FAKE_QEMU, "-pidfile", "/var" + pid_file, str(uid))
+    cfs.wait_for(lambda: node.exec("test", "-s", pid_file).returncode == 0, "it runs", 30, 0.05)
+    return vm
+
+
+def start_container(node, vmid, uid=0):
+    monitor = node.spawn(sys.executable, "-c", FAKE_MONITOR, str(vmid), str(uid))
+    cfs.wait_for(lambda: f"/lxc/{vmid}/" in node.exec("cat", "/proc/net/unix").stdout, "it runs",
+                 30, 0.05)
+    return monitor
+
+
+def move(node, vmid, source, target, directory="qemu-server"):
+    os.rename(*(f"{node.tree}/nodes/{name}/{directory}/{vmid}.conf" for name in (source, target)))
+
+
+def keeps_lock(node):
+    try:
+        os.utime(f"{node.tree}/{LOCK}", (0, time.time()))
+    except PermissionError:
+        return False
+    return True
+
+
+def await_strays(node, vmids):
+    cfs.wait_for(lambda: {guest["vmid"] for guest in cluster_status(node)["stray_guests"]} == vmids,
+                 f"the guests {vmids} are reported", 30, 0.2)
+
+
+def test_a_node_is_fenced_only_for_a_guest_of_root_that_ran_when_a_sync_displaced_it(ring):
+    n1, n2, n3 = ring.nodes
+    leftover, halted, late, forged_vm, forged_container, container = range(100, 106)
+    vms = (leftover, halted, late, forged_vm)
+    save(n3, "ha/resources.cfg", "".join(f"vm: {vmid}\n\n" for vmid in vms)
+         + f"ct: {forged_container}\n\nct: {container}\n\tstate ignored\n")
+    for vmid in vms:
+        save(n3, GUEST("n3", vmid), "lock: migrate\n" if vmid == halted else "cores: 1\n")
+    for vmid in (forged_container, container):
+        save(n3, f"nodes/n3/lxc/{vmid}.conf", "cores: 1\n")
+    processes = [start_vm(n3, leftover), start_vm(n3, halted), start_vm(n3, forged_vm, 65534),
+                 start_container(n3, forged_container, 65534), start_container(n3, container)]
+    cfs.write(f"{n3.root}/run/qemu-server/{halted}.halted", b"")
+    move(n3, leftover, "n3", "n1")
+
+    n3.stop_daemon()
+    await_group(n1, n2)
+    for vmid in vms[1:]:
+        move(n1, vmid, "n3", "n1")
+    for vmid in (forged_container, container):
+        move(n1, vmid, "n3", "n1", "lxc")
+    save(n1, GUEST("n1", halted), "cores: 1\n")
+    n3.start_daemon()
+    await_group(*ring.nodes)
+    processes.append(start_vm(n3, late))
+    await_strays(n3, {leftover, halted, late, container})
+    assert keeps_lock(n3) and "withholding" not in n3.log("daemon", 1 << 20)
+
+    os.unlink(f"{n3.root}/run/qemu-server/{halted}.halted")
+    cfs.wait_for(lambda: not keeps_lock(n3), "the resumed guest counts", 30, 0.2)
+    for restart in (hand_over, restart_daemon):
+        restart(n3)
+        await_group(*ring.nodes)
+        assert not keeps_lock(n3)
+    move(n1, halted, "n1", "n3")
+    cfs.wait_for(lambda: keeps_lock(n3), "its configuration has returned", 30, 0.2)
+
+    save(n1, "ha/resources.cfg", f"ct: {container}\n")
+    cfs.wait_for(lambda: not keeps_lock(n3), "the started container counts", 30, 0.2)
+    for process in processes:
+        process.end()
+    await_strays(n3, set())
+    assert keeps_lock(n3)
+
+
+# --- New installations ---
+
+def count_refusals(node):
+    return node.log("daemon", 1 << 20).count("node's state has another cluster ID")
+
+
+def test_a_reinstalled_node_joins_after_a_snapshot_unless_it_has_guests(ring):
+    n1, _, n3 = ring.nodes
+    for number in range(10):  # for the higher version
+        save(n1, GUEST("n3", 300), f"cores: {number}\n")
+    reinstall(n3, GUEST("n3", 301))
+    cfs.wait_for(lambda: count_refusals(n3) > 1, "n3 stays out twice", 60, 0.2)
+    assert cluster_status(n3)["is_foreign"]
+
+    reinstall(n3, "installed.cfg")
+    await_group(*ring.nodes, ack_limit="none")
+    assert content(n3, GUEST("n3", 300)) and content(n1, "installed.cfg") is None
+    assert cluster_status(n3)["forks"] == []
+    name, = (word for word in cfsgate(n3, "snapshot", "list").split() if "before-join-" in word)
+    assert cfsgate(n3, "show", f"installed.cfg@{name}") == "from the installation\n"
+
+
+@pytest.mark.long
+def test_two_reinstalled_nodes_do_not_outnumber_the_intact_one(ring):
+    n1, n2, n3 = ring.nodes
+    for number in range(10):
+        save(n1, "intact.cfg", str(number))
+    n1.stop_daemon()
+    n3.stop_daemon()
+    reinstall(n2, "a/higher/version/installed.cfg")
+    n3.start_daemon("--local")
+    refusals = count_refusals(n3)
+    reinstall(n3, "installed.cfg")
+    cfs.wait_for(lambda: count_refusals(n3) > refusals + 1, "n3 stays out twice", 60, 0.2)
+    n1.start_daemon()
+    await_group(*ring.nodes)
+    assert [content(node, "intact.cfg") for node in ring.nodes] == ["9"] * 3
