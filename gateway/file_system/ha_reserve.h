@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "store/base/result.h"
-#include "store/tree/read_view.h"
+#include "store/store.h"
 
 namespace cfsgate::gateway {
 
