@@ -357,8 +357,9 @@ void Simulation::run() {
     totals_.histories = 1;
     if (options_.plays_story) {
         calm_ = true;
-        outcome_ =
-            StoryPlayer(*this, options_.story ? *options_.story : random_story(prng_)).play();
+        outcome_ = StoryPlayer(*this, options_.story ? *options_.story
+                                                     : random_story(prng_, options_.seed % 2 == 1))
+                       .play();
         totals_.steps = step_;
         return;
     }

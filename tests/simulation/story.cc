@@ -36,7 +36,7 @@ constexpr std::array<VerbName, 19> kVerbs{{{"net", 24},
                                            {"forget", 1},
                                            {"restore", 2},
                                            {"choose", 1},
-                                           {"shutdown", 8}}};
+                                           {"shutdown", 0}}};
 
 bool forms_rings(Verb verb) { return verb == Verb::Net || verb == Verb::Torn; }
 
@@ -162,7 +162,7 @@ std::string to_string(const Story& story) {
     return text;
 }
 
-Story random_story(test::Prng& prng) {
+Story random_story(test::Prng& prng, bool has_shutdowns) {
     const std::array<Story, 12> clusters{{{2, QuorumMode::Plain},
                                           {3, QuorumMode::Plain},
                                           {3, QuorumMode::Plain},
@@ -179,10 +179,11 @@ Story random_story(test::Prng& prng) {
     // Each story lacks some verbs, so that the others meet more often.
     std::set<Verb> absent;
     for (std::size_t count = 0; count < 6; ++count) {
-        absent.insert(static_cast<Verb>(1 + prng.below(kVerbs.size() - 1)));
+        absent.insert(static_cast<Verb>(1 + prng.below(static_cast<std::size_t>(Verb::Choose))));
     }
     for (std::size_t count = 20 + prng.below(30); story.steps.size() < count;) {
         StoryStep step = random_step(prng, story.nodes);
+        if (has_shutdowns && prng.one_in(6)) step = {Verb::Shutdown, prng.below(story.nodes)};
         if (story.mode != QuorumMode::Device && forms_rings(step.verb)) step.node.reset();
         if (!absent.contains(step.verb)) story.steps.push_back(std::move(step));
     }

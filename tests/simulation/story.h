@@ -57,6 +57,6 @@ std::string to_string(const Story& story);
 std::string to_string(const StoryStep& step);
 
 /// Some of its steps will be impossible when their turn comes.
-Story random_story(test::Prng& prng);
+Story random_story(test::Prng& prng, bool has_shutdowns);
 
 }  // namespace cfsgate::simulation
