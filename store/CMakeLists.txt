@@ -112,6 +112,7 @@ add_library(cfsgate_store STATIC
   files/snapshot_list.cc
   files/space_probe.cc
   files/state_file.cc
+  history/age_limit.cc
   history/change_feed.cc
   history/history.cc
   history/notes.cc

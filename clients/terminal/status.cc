@@ -117,8 +117,9 @@ std::vector<std::string> status_lines(const responses::Status& status,
     rows.push_back({"Store", status.store.directory + ", " +
                                  std::string(identifier(status.store.durability))});
     if (const auto& history = status.history; history && history->oldest) {
-        rows.push_back({"History", "since " + time_text(*history->oldest) + ", limit " +
-                                       counted(history->configured_days(), "day")});
+        rows.push_back({"History", "since " + time_text(*history->oldest) + ", minimum " +
+                                       counted(history->configured_days(), "day") +
+                                       " if space allows"});
     }
     rows.push_back(status.shadow ? TableRow{"Shadow of pmxcfs", shadow_fact(*status.shadow)}
                                  : TableRow{"Served at", doors_fact(status)});

@@ -173,7 +173,7 @@ void add_store_settings(po::options_description_easy_init add, Options& to) {
                {{"strict", ChmodPolicy::Strict}, {"lenient", ChmodPolicy::Lenient}}),
         "strict: reject a chmod or chown that requests other values; lenient: ignore it");
     add("history-days", number(to.history_days, "DAYS", 1, 36500),
-        "maximum age of history, 1 to 36500");
+        "minimum days of history, within history-mib, 1 to 36500");
     add("history-mib", number(to.history_mib, "MIB", 1, 1ULL << 20),
         "maximum size of history in MiB, 1 to 1048576");
     add("history-ignore", texts(to.history_ignore, "PATTERN"),

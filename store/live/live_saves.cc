@@ -37,6 +37,21 @@ void LiveSaves::begin(Sequence current) {
         log_->error("cannot examine the condensed history: {}", checked.error().detail);
     }
     measure();
+    if (const auto cutoff = advance_cutoff(); !cutoff) {
+        log_->error("cannot examine the condensed history: {}", cutoff.error().detail);
+    }
+}
+
+Result<std::int64_t> LiveSaves::advance_cutoff() {
+    const SaveLog log = CFSGATE_TRY(SaveLog::open(state_.source()));
+    const std::int64_t now = options_.clock();
+    std::int64_t oldest_end = log.parts().empty() ? std::int64_t{reach().oldest.value_or(0)} : now;
+    for (const SavesPart& part : log.parts()) {
+        oldest_end =
+            std::min(oldest_end, std::max<std::int64_t>(part.header.written, part.header.end.time));
+    }
+    return age_limit_.advance(now - std::int64_t{options_.journal_keep_seconds}, oldest_end,
+                              options_.boot_clock());
 }
 
 Status LiveSaves::set_aside_foreign(Sequence current) const {

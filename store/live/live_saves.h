@@ -8,6 +8,7 @@
 
 #include "store/base/log.h"
 #include "store/base/mutex.h"
+#include "store/history/age_limit.h"
 #include "store/history/reports.h"
 #include "store/live/live_state.h"
 #include "store/store.h"
@@ -29,6 +30,9 @@ public:
     /// failure it is kept for one more attempt, unless the disk is full.
     bool condense(Sequence upto) CFSGATE_EXCLUDES(mutex_);
 
+    /// The time before which history is too old now (store/history/age_limit.h).
+    Result<std::int64_t> advance_cutoff() CFSGATE_EXCLUDES(mutex_);
+
     struct Expiry {
         std::vector<std::string> files;
         std::uint64_t remaining_bytes = 0;  ///< at most half of the history's size limit
@@ -47,6 +51,7 @@ private:
     const StoreOptions& options_;
     const LiveState& state_;
     Logger log_;
+    AgeLimit age_limit_;
     mutable Mutex mutex_;
     HistoryReach reach_ CFSGATE_GUARDED_BY(mutex_);
 };

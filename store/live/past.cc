@@ -268,7 +268,7 @@ Status PastImpl::drop_old() {
     const auto segments = CFSGATE_TRY(journal_spans(options_.directory, state_.store_id()));
     RetentionPolicy policy;
     if (options_.boot_clock() >= kClockSettlesSeconds) {
-        policy.oldest_time = now - std::int64_t{options_.journal_keep_seconds};
+        policy.oldest_time = CFSGATE_TRY(saves_.advance_cutoff());
     }
     const LiveSaves::Expiry expiry = CFSGATE_TRY(saves_.plan_expiry(policy.oldest_time, now));
     policy.keep_bytes = options_.journal_keep_bytes - expiry.remaining_bytes;
