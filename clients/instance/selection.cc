@@ -165,7 +165,7 @@ private:
         } else if (may_have_daemon(arguments_.state)) {
             const auto recorded = recorded_settings(arguments_.state);
             if (!recorded) return AskError{kFailed, recorded.error().detail};
-            // A shadow records no socket.
+            // The shadow of an earlier release records no socket.
             if (use_if_serving(setting_text(*recorded, kControlOption), answer) ||
                 use_if_serving(arguments_.control, answer)) {
                 return {};

@@ -26,6 +26,23 @@ std::optional<std::uint16_t> port_after(std::string_view prefix, std::string_vie
     return leading_number<std::uint16_t>(line.substr(prefix.size()));
 }
 
+std::string setting_line(const char* key, const std::string& value) {
+    return std::string(key) + " = " + quote_config_value(value) + "\n";
+}
+
+/// Writes the settings that every daemon has, and the lines in `more`.
+Status record_instance(const Options& options, const std::string& node, const std::string& more) {
+    std::string text = "# Written by cfsgated at each start, for cfsgate --instance.\n" +
+                       setting_line("node-name", node) + setting_line("control", options.control) +
+                       more;
+    for (const std::string& pattern : options.history_ignore)
+        text += setting_line("history-ignore", pattern);
+    for (const std::string& pattern : options.export_show)
+        text += setting_line("export-show", pattern);
+    return write_file_atomically(options.state_directory + "/" + kInstanceFile, text, 0600,
+                                 Flush::No);
+}
+
 }  // namespace
 
 std::optional<std::uint16_t> export_port(const NfsOptions& options, const std::string& addresses) {
@@ -39,20 +56,12 @@ std::optional<std::uint16_t> export_port(const NfsOptions& options, const std::s
 Status write_instance_file(const Options& options, const std::string& node,
                            std::optional<std::uint16_t> port,
                            const std::set<std::uint16_t>& former) {
-    std::string text = "# Written by cfsgated at each start, for cfsgate --instance.\n";
-    const auto add = [&](const char* key, const std::string& value) {
-        text += std::string(key) + " = " + quote_config_value(value) + "\n";
-    };
-    add("node-name", node);
-    add("control", options.control);
-    add("mount", options.mount_point);
-    add("pid-file", options.pid_file);
-    add("corosync-conf", options.corosync_conf);
-    for (const std::string& pattern : options.history_ignore) add("history-ignore", pattern);
-    for (const std::string& pattern : options.export_show) add("export-show", pattern);
+    std::string text = setting_line("mount", options.mount_point) +
+                       setting_line("pid-file", options.pid_file) +
+                       setting_line("corosync-conf", options.corosync_conf);
     std::string environment;
     if (port) {
-        add("nfs-port", std::to_string(*port));
+        text += setting_line("nfs-port", std::to_string(*port));
         environment = std::string(kPortAssignment) + std::to_string(*port) + "\n";
     }
     for (const std::uint16_t one : former)
@@ -60,9 +69,12 @@ Status write_instance_file(const Options& options, const std::string& node,
     // First, because this needs no space on the state directory's disk.
     const Status for_units =
         write_file_atomically(nfs_env_path(options), environment, 0644, Flush::No);
-    CFSGATE_TRY(write_file_atomically(options.state_directory + "/" + kInstanceFile, text, 0600,
-                                      Flush::No));
+    CFSGATE_TRY(record_instance(options, node, text));
     return for_units;
+}
+
+Status write_shadow_instance_file(const Options& options, const std::string& node) {
+    return record_instance(options, node, "");
 }
 
 std::set<std::uint16_t> recorded_export_ports(const Options& options) {

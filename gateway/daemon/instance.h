@@ -21,6 +21,8 @@ std::optional<std::uint16_t> export_port(const NfsOptions& options, const std::s
 Status write_instance_file(const Options& options, const std::string& node,
                            std::optional<std::uint16_t> port,
                            const std::set<std::uint16_t>& former);
+/// The same for a shadow, which has no export. The mount and the PID file belong to pmxcfs.
+Status write_shadow_instance_file(const Options& options, const std::string& node);
 
 /// The ports that local mounts of the export may use: those that the last daemon recorded, whatever
 /// the configuration says now. The configured port if no daemon has run since boot.

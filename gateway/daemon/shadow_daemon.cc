@@ -15,6 +15,7 @@
 #include "gateway/daemon/audit/audit_log.h"
 #include "gateway/daemon/control_component.h"
 #include "gateway/daemon/crash_guard.h"
+#include "gateway/daemon/instance.h"
 #include "gateway/daemon/stop_signals.h"
 #include "gateway/daemon/store_component.h"
 #include "gateway/shadow/mount_writer.h"
@@ -102,6 +103,8 @@ private:
         CFSGATE_TRY(core.start(std::move(sequencer)));
         components_.add<AuditLogComponent>(core, options_, node_.name, logging_.part("history"));
         CFSGATE_TRY(follower.start());
+        if (const Status written = write_shadow_instance_file(options_, node_.name); !written)
+            log_->warn("cannot record the instance: {}", written.error().detail);
         return components_.add<ControlComponent>(components_, core, options_, node_)
             .start({.catch_up_shadow = [&follower] { return follower.catch_up(); },
                     .check_shadow_plan = check_plan,

@@ -90,6 +90,12 @@ def test_every_kind_of_change_is_compared_and_has_its_node_and_time(pair):
     assert stat.S_IMODE(os.stat(shadow.state).st_mode) == 0o700
 
 
+def test_instance_finds_the_running_shadow(pair):
+    shadow, writer = pair
+    writer.save("first", b"2")
+    assert "first" in cfs.cfsgate("log", "--instance", shadow.state, check=True).stdout
+
+
 def test_automatic_checkpoints_and_resets_leave_no_gap(pair):
     shadow, writer = pair
     prng = random.Random(1)
