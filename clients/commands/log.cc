@@ -13,6 +13,7 @@
 #include "clients/terminal/change.h"
 #include "clients/terminal/output.h"
 #include "clients/terminal/table.h"
+#include "store/base/quoting.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -86,12 +87,39 @@ private:
     const char* separator_ = "";
 };
 
+/// The journal expires long before the condensed history. Says so if that has edits for this request.
+void note_older_edits(const Arguments& arguments, const requests::Log& request) {
+    const auto note_failure = [](const AskError& error) {
+        // An older daemon has no condensed history.
+        if (error.name != "NotImplemented")
+            report({kOk, "cannot check for older edits: " + error.text});
+    };
+    const auto oldest = ask(arguments.control, requests::Log{.count = 1, .oldest_first = true});
+    if (!oldest.response) return note_failure(oldest.error);
+    const std::vector<responses::Record> first = oldest.decoded().records;
+    if (!first.empty() && first[0].sequence == 1) return;
+    const auto older =
+        ask(arguments.control,
+            requests::History{.path = request.path,
+                              .since = request.since,
+                              .until = request.until,
+                              .before = first.empty() ? UINT64_MAX : first[0].sequence,
+                              .count = 1});
+    if (!older.response) return note_failure(older.error);
+    if (older.decoded().edits.empty()) return;
+    report({kOk, (first.empty() ? "the log is empty"
+                                : "the log reaches back only to " + time_text(first[0].time)) +
+                     "; to list older edits, run: cfsgate history" +
+                     (request.path ? " " + shell_quote(arguments.operands[0]) : "")});
+}
+
 int print_log(const Arguments& arguments, requests::Log request) {
     LogPrinter printer(arguments.json);
     std::vector<responses::RecordGap> gaps;
     std::set<std::string> who_errors;
     bool found_path = false;
-    for (std::uint64_t left = arguments.number(kCount); left > 0 && std::ferror(stdout) == 0;) {
+    std::uint64_t left = arguments.number(kCount);
+    while (left > 0 && std::ferror(stdout) == 0) {
         request.count = std::min(left, requests::Log::kCountMax);
         const auto answer = ask(arguments.control, request);
         if (!answer.response) {
@@ -124,6 +152,7 @@ int print_log(const Arguments& arguments, requests::Log request) {
     }
     for (const responses::RecordGap& gap : gaps)
         code = report({kFailed, "the journal is corrupt: this list omits " + gap_text(gap)});
+    if (code == kOk && (left > 0 || request.oldest_first)) note_older_edits(arguments, request);
     return code;
 }
 
