@@ -14,6 +14,7 @@ add_library(cfsgate_base STATIC
   base/json_bytes.cc
   base/log.cc
   base/mailbox.cc
+  base/memory.cc
   base/mount_table.cc
   base/process.cc
   base/quoting.cc
@@ -99,6 +100,7 @@ add_library(cfsgate_store STATIC
   files/file_io.cc
   files/file_sum.cc
   files/journal.cc
+  files/journal_index.cc
   files/journal_reader.cc
   files/journal_tail.cc
   files/layout.cc
@@ -134,6 +136,7 @@ add_library(cfsgate_store STATIC
   history/saves/save_log.cc
   history/saves/save_tracker.cc
   history/saves/saves_file.cc
+  history/segment_summary.cc
   history/snapshots.cc
   history/time_lookup.cc
   history/time_search.cc

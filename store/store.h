@@ -22,6 +22,7 @@
 #include "store/base/result.h"
 #include "store/change/apply.h"
 #include "store/change/takeover_types.h"
+#include "store/files/journal_index.h"
 #include "store/history/reports.h"
 #include "store/history/saves/save.h"
 #include "store/live/descriptor_keeper.h"
@@ -204,6 +205,8 @@ public:
     virtual Result<Digest> tree_checksum() const = 0;
 
     virtual Past& past() = 0;
+    /// Lets a reader of the history begin near the records that it needs.
+    virtual SharedIndex journal_index() const = 0;
     /// Takes the content of what ever was at `path` or below out of this node's past; the present
     /// stays. Repeatable, also after an end in the middle. Errors: Invalid for the root; ReadOnly
     /// in the error state; NoSpace, InputOutput. `unmerged` names the content to spare. It is called

@@ -78,7 +78,8 @@ Result<std::map<std::uint32_t, store::GuestTrace>> trace_guests(
     std::map<std::uint32_t, store::GuestTrace> traces;
     if (tracers.empty()) return traces;
 
-    const auto history = CFSGATE_TRY(store::History::open(context.state_directory));
+    const auto history =
+        CFSGATE_TRY(store::History::open(context.state_directory, context.store.journal_index()));
     const Sequence start = since.value_or(Sequence());
     auto search = CFSGATE_TRY(
         store::EditSearch::open(save_source(context, history), {.path = "nodes", .after = start}));

@@ -9,8 +9,9 @@
 namespace cfsgate::gateway::daemon {
 
 Result<store::PastState> tree_at(const ChangeContext& context, const store::Position& position) {
-    return store::load_state_at(context.state_directory, position,
-                                [&] { return context.store.journal_status().appended; });
+    return store::load_state_at(
+        context.state_directory, position, [&] { return context.store.journal_status().appended; },
+        context.store.journal_index());
 }
 
 Result<store::PastState> tree_in_backup(const std::string& file,

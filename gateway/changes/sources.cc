@@ -70,7 +70,8 @@ Result<store::Plan> plan_restore(const ChangeContext& context, const RestoreScop
 /// The time in a tree is that of a file if its last change has set an mtime. It is only displayed, so
 /// it has to do if the record cannot be read.
 Result<std::uint32_t> time_of(const ChangeContext& context, const store::HistoryPoint& point) {
-    const auto history = CFSGATE_TRY(store::History::open(context.state_directory));
+    const auto history =
+        CFSGATE_TRY(store::History::open(context.state_directory, context.store.journal_index()));
     const auto last = history.find({.from = Sequence(point.sequence.value() + 1), .most = 1});
     const bool is_found = last && !last->empty() && last->front().sequence == point.sequence;
     return is_found ? last->front().stamp.time : point.time;
@@ -122,7 +123,8 @@ ChangeSource restore_source(const ChangeContext& context, RestoreScope scope,
 
 ChangeSource undo_source(const ChangeContext& context, UndoChoice choice, store::Edit& undone) {
     return [&context, choice = std::move(choice), &undone]() -> Result<Planner> {
-        const auto history = CFSGATE_TRY(store::History::open(context.state_directory));
+        const auto history = CFSGATE_TRY(
+            store::History::open(context.state_directory, context.store.journal_index()));
         const store::SaveSource source = save_source(context, history);
         const store::Edit edit =
             CFSGATE_TRY(choice.version ? edit_with_version(history, source, *choice.version)

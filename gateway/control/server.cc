@@ -18,6 +18,7 @@
 #include "gateway/net/listening_socket.h"
 #include "store/base/contain.h"
 #include "store/base/json_bytes.h"
+#include "store/base/memory.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
@@ -226,6 +227,7 @@ void ControlServer::serve(const Connection& connection) {
     bool open = true;
     while (open && read_line(connection.socket, buffer, line)) {
         open = send(connection.socket, answer_line(line, handler_, stop_.get_token(), counters_));
+        release_free_memory(log_);
     }
 }
 

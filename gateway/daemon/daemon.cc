@@ -94,13 +94,18 @@ int Daemon::run() {
     return code;
 }
 
+bool locks_memory(const Options& options) {
+    return options.shadow_directory.empty() &&
+           (options.nfs.on || options.mount_type == MountType::Nfs);
+}
+
 Status Daemon::start() {
     node_.start_time = system_wall_clock()();
     node_.is_handed_over = options_.take_over || handover_.descriptors().has_inherited();
     CFSGATE_TRY(start_signals());
     CFSGATE_TRY(
         handover_.begin_start([this](std::chrono::milliseconds time) { return sleep(time); }));
-    if (options_.nfs.on || options_.mount_type == MountType::Nfs) prepare_for_memory_pressure(log_);
+    if (locks_memory(options_)) prepare_for_memory_pressure(log_);
     CFSGATE_TRY(find_identity());
     ::umask(027);
     CFSGATE_TRY(make_directories());

@@ -74,4 +74,7 @@ private:
     std::unique_ptr<StopSignals> signals_;  ///< last: its thread limits the shutdown of the others
 };
 
+/// Whether this host can mount the daemon over NFS (prepare_for_memory_pressure()).
+bool locks_memory(const Options& options);
+
 }  // namespace cfsgate::gateway::daemon

@@ -22,6 +22,7 @@
 #include "gateway/daemon/probe.h"
 #include "gateway/daemon/shadow_daemon.h"
 #include "gateway/daemon/start_report.h"
+#include "store/base/memory.h"
 #include "store/files/directory_lock.h"
 
 namespace {
@@ -107,6 +108,7 @@ void log_configuration_warnings(const daemon_ns::Options& options) {
 }
 
 int run(const daemon_ns::Options& options, daemon_ns::Handover& handover) {
+    cfsgate::configure_allocator(daemon_ns::locks_memory(options));
     log_configuration_warnings(options);
     if (!options.shadow_directory.empty()) {
         return options.check_start ? print_switch_obstacles(options)

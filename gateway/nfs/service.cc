@@ -2,7 +2,6 @@
 #include "gateway/nfs/service.h"
 
 #include <linux/capability.h>
-#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -13,6 +12,8 @@
 #include <sstream>
 #include <system_error>
 #include <utility>
+
+#include "store/base/memory.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
@@ -165,8 +166,8 @@ void prepare_for_memory_pressure(const Logger& log) {
     // With a limit, later mappings could fail; so without one or not at all.
     if (!may_lock_without_limit()) {
         log->debug("cannot lock memory: missing CAP_IPC_LOCK");
-    } else if (::mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) != 0) {
-        log->debug("cannot lock memory: {}", std::generic_category().message(errno));
+    } else if (const Status locked = lock_memory(); !locked) {
+        log->debug("{}", locked.error().detail);
     }
 #endif
 }

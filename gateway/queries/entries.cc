@@ -35,7 +35,7 @@ const char* kind_of(const Inode& inode) { return inode.is_directory() ? "directo
 /// tell.
 std::optional<responses::Record> last_change(const Source& source, const std::string& path,
                                              Version version, Sequence then) {
-    const auto history = store::History::open(source.directory);
+    const auto history = store::History::open(source.directory, source.index);
     if (!history) return {};
     const auto made_it = [&](const store::HistoryQuery& query) -> std::optional<responses::Record> {
         const auto records = history->find(query);
@@ -72,7 +72,8 @@ Result<store::PathListing> part_to_compare(const store::PastState& tree, const s
 
 Result<store::PastState> Source::state_at(const std::optional<std::string>& position) const {
     if (position)
-        return store::load_state_at(directory, CFSGATE_TRY(store::parse_position(*position)), last);
+        return store::load_state_at(directory, CFSGATE_TRY(store::parse_position(*position)), last,
+                                    index);
     auto tree = CFSGATE_TRY(read());
     return store::PastState{std::move(tree)};
 }

@@ -41,6 +41,7 @@ struct Source {
     std::function<Result<std::string>(const std::string&)> stored_path;
     /// Errors: the name is unknown.
     std::function<Result<std::string>(NodeId)> node_name;
+    store::SharedIndex index = {};
 
     /// The state at a position of store::parse_position(), or without one the current state.
     Result<store::PastState> state_at(const std::optional<std::string>& position) const;

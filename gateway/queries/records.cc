@@ -166,7 +166,7 @@ Result<responses::Edits> answer(const Source& source, const requests::History& r
     }
     const std::string path =
         normalized_path(CFSGATE_TRY(source.stored_path(request.path.value_or(""))));
-    const auto history = CFSGATE_TRY(store::History::open(source.directory));
+    const auto history = CFSGATE_TRY(store::History::open(source.directory, source.index));
     const store::SaveSource saves{history.source(), source.ignored, published_record(source)};
     const store::EditQuery query{.path = path,
                                  .guest = request.guest,
@@ -197,7 +197,7 @@ Result<responses::Log> answer(const Source& source, const requests::Log& request
     query.oldest_first = request.oldest_first;
     if (request.from) query.from = Sequence(*request.from);
     query.most = request.count;
-    const auto history = CFSGATE_TRY(store::History::open(source.directory));
+    const auto history = CFSGATE_TRY(store::History::open(source.directory, source.index));
     responses::Log log;
     std::vector<store::HistoryGap> found_gaps;
     for (const HistoryRecord& record : CFSGATE_TRY(history.find(query, &found_gaps))) {

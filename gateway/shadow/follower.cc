@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/shadow/follower.h"
 
-#include <malloc.h>
-
 #include <algorithm>
 #include <filesystem>
 #include <thread>
@@ -10,6 +8,7 @@
 
 #include "gateway/shadow/replay.h"
 #include "store/base/clock.h"
+#include "store/base/memory.h"
 #include "store/change/whole_tree.h"
 #include "store/config_db/deleted_wal.h"
 #include "store/config_db/known_config_db.h"
@@ -205,7 +204,7 @@ Status Follower::attach() {
     }
     found->tree = {};
     // The whole tree was in memory, and malloc would keep that.
-    ::malloc_trim(0);
+    release_free_memory(log_);
     return {};
 }
 
@@ -228,7 +227,7 @@ Status Follower::record(const std::set<InodeNumber>& candidates) {
         tally_.add_transfer();
     }
     CFSGATE_TRY(adopt(std::move(tree), "pmxcfs"));
-    ::malloc_trim(0);
+    release_free_memory(log_);
     return {};
 }
 

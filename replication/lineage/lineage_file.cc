@@ -75,9 +75,9 @@ bool may_change_configuration(const store::HistoryRecord& change) {
 
 /// Adds the changes that were applied after `record` was written, up to this position.
 Status add_later_changes(const std::string& directory, Sequence sequence, Version version,
-                         LineageRecord& record) {
+                         const store::SharedIndex& index, LineageRecord& record) {
     const std::uint64_t count = sequence.value() - record.sequence.value();
-    const store::History history = CFSGATE_TRY(store::History::open(directory));
+    const store::History history = CFSGATE_TRY(store::History::open(directory, index));
     auto changes = CFSGATE_TRY(history.find({.from = Sequence(sequence.value() + 1),
                                              .most = std::min(count, kRecordsAfterLineageMax)}));
     std::erase_if(changes, [&](const auto& change) { return change.sequence <= record.sequence; });
@@ -96,7 +96,7 @@ Status add_later_changes(const std::string& directory, Sequence sequence, Versio
 }
 
 Result<LineageRecord> record_of_view(const std::string& directory, LineageFile file,
-                                     const store::ReadView& view) {
+                                     const store::ReadView& view, const store::SharedIndex& index) {
     const bool has_taken_over =
         file.after_takeover && view.journal() >= file.after_takeover->sequence;
     LineageRecord record = std::move(has_taken_over ? *file.after_takeover : file.record);
@@ -108,7 +108,8 @@ Result<LineageRecord> record_of_view(const std::string& directory, LineageFile f
         return outdated_lineage();
     }
     if (count > 0)
-        CFSGATE_TRY(add_later_changes(directory, view.journal(), view.head().version, record));
+        CFSGATE_TRY(
+            add_later_changes(directory, view.journal(), view.head().version, index, record));
     record.sequence = view.journal();
     record.version = view.head().version;
     return record;
@@ -146,14 +147,15 @@ Result<LineageFile> read_lineage_file(const std::string& directory) {
 Result<LineageRecord> load_lineage(const std::string& directory, const store::Store& store) {
     LineageFile file = CFSGATE_TRY(read_lineage_file(directory));
     const auto view = CFSGATE_TRY(store.read());
-    return record_of_view(directory, std::move(file), *view);
+    return record_of_view(directory, std::move(file), *view, store.journal_index());
 }
 
-Result<std::string> copy_lineage(const std::string& directory, const store::ReadView& view) {
+Result<std::string> copy_lineage(const std::string& directory, const store::ReadView& view,
+                                 const store::SharedIndex& index) {
     auto file = read_lineage_file(directory);
     if (!file || !view.resolve(kCorosyncConfFile)) return std::string();
     if (file->record.sequence > view.journal()) return fail(Errno::Busy, "the lineage is newer");
-    const auto record = record_of_view(directory, std::move(*file), view);
+    const auto record = record_of_view(directory, std::move(*file), view, index);
     if (!record) return std::string();
     ByteWriter out;
     out.put(kLineageCopyFormat);
@@ -167,7 +169,7 @@ Result<std::unique_ptr<store::ReadView>> read_with_lineage(const std::string& di
     constexpr int kAttemptsMax = 3;
     for (int attempt = 1;; ++attempt) {
         std::unique_ptr<store::ReadView> view = CFSGATE_TRY(store.read());
-        const auto copied = copy_lineage(directory, *view);
+        const auto copied = copy_lineage(directory, *view, store.journal_index());
         lineage = copied.value_or("");
         if (copied || attempt == kAttemptsMax) return view;
     }

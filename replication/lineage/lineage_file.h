@@ -51,7 +51,8 @@ Result<LineageRecord> load_lineage(const std::string& directory, const store::St
 /// The lineage of `view`, encoded for a backup or config.db. It has no rank and no promise, because a
 /// restored copy may lack changes that its node has acknowledged since. Empty for a standalone node,
 /// and if the lineage is unknown. Errors: Busy if the file is newer than the view.
-Result<std::string> copy_lineage(const std::string& directory, const store::ReadView& view);
+Result<std::string> copy_lineage(const std::string& directory, const store::ReadView& view,
+                                 const store::SharedIndex& index = {});
 /// A view of the present state, and in `lineage` the result of copy_lineage() for it.
 Result<std::unique_ptr<store::ReadView>> read_with_lineage(const std::string& directory,
                                                            const store::Store& store,

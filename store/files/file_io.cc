@@ -90,14 +90,16 @@ Result<std::string> read_file(const std::string& path, std::uint64_t bytes_max) 
                       path);
 }
 
-Result<SparseBytes> read_sparse_file(const std::string& path) {
+Result<SparseBytes> read_sparse_file(const std::string& path, std::uint64_t from) {
     constexpr std::size_t kBlockBytes = 64U << 10U;
     const UniqueFd fd = CFSGATE_TRY(open_file(path, O_RDONLY));
     const auto block = std::make_unique<std::array<char, kBlockBytes>>();
     SparseBytes found;
+    found.size = from;
     while (true) {
         const ssize_t count =
-            ::pread(fd.get(), block->data(), kBlockBytes, static_cast<off_t>(found.size));
+            ::pread(fd.get(), block->data(), kBlockBytes - found.size % kBlockBytes,
+                    static_cast<off_t>(found.size));
         if (count < 0 && errno == EINTR) continue;
         if (count < 0 && errno == EIO) {
             found.fault = fail_posix(errno, path).value();
@@ -108,7 +110,7 @@ Result<SparseBytes> read_sparse_file(const std::string& path) {
         if (count == 0) return found;
         const std::string_view bytes(block->data(), static_cast<std::size_t>(count));
         if (!all_zero(bytes)) {
-            found.bytes.resize(found.size, '\0');
+            found.bytes.resize(found.size - from, '\0');
             found.bytes.append(bytes);
         }
         found.size += bytes.size();

@@ -52,8 +52,9 @@ struct SparseBytes {
     std::optional<Error> fault = {};
     std::uint64_t readable = 0;
 };
-/// Reads all of it up to a fault of the disk, and keeps what is not zero. Errors: NotFound.
-Result<SparseBytes> read_sparse_file(const std::string& path);
+/// Reads all of it up to a fault of the disk, and keeps what is not zero. `bytes` begins at the offset
+/// `from`. Errors: NotFound.
+Result<SparseBytes> read_sparse_file(const std::string& path, std::uint64_t from = 0);
 Status write_all(int fd, std::string_view bytes, std::uint64_t offset, const std::string& path);
 Status sync_data(int fd, const std::string& path);
 /// Makes names in a directory durable.

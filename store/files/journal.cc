@@ -42,11 +42,14 @@ Result<UniqueFd> make_reserved(const std::string& path, std::uint64_t bytes) {
 
 /// Bit by bit, since the flush of a caller waits behind what the disk has taken before.
 Status fill_with_zeros(int fd, std::uint64_t bytes, const std::string& path) {
-    const std::string zeros(1 << 20, '\0');
+    constexpr std::uint64_t kBytesPerFlush = 1U << 20;
+    // A larger write makes a large folio, all of which each record then dirties.
+    const std::string zeros(4096, '\0');
     for (std::uint64_t at = 0; at < bytes; at += zeros.size()) {
         const auto count = std::min<std::uint64_t>(zeros.size(), bytes - at);
         CFSGATE_TRY(write_all(fd, std::string_view(zeros).substr(0, count), at, path));
-        CFSGATE_TRY(sync_data(fd, path));
+        if ((at + count) % kBytesPerFlush == 0 || at + count == bytes)
+            CFSGATE_TRY(sync_data(fd, path));
     }
     return {};
 }
@@ -136,34 +139,27 @@ Status Journal::note_segments(const std::vector<std::uint64_t>& numbers) {
 
 /// Made, and the machine stopped before its header was written. A segment that was announced is none
 /// of those.
-bool Journal::was_never_begun(std::uint64_t number, const SparseBytes& segment) const {
+Result<bool> Journal::was_never_begun(std::uint64_t number) const {
     const std::uint64_t known = options_.known.segment;
     if (known != 0 && number <= known) return false;
+    const std::string path = segment_path(options_.directory, number);
+    const SparseBytes segment = CFSGATE_TRY(read_sparse_file(path));
+    if (segment.fault) return tl::unexpected(*segment.fault);
     const std::string_view bytes = segment.bytes;
     if (bytes.size() > kSegmentHeaderBytes && !all_zero(bytes.substr(kSegmentHeaderBytes))) {
         return false;
     }
-    const auto header = decode_segment_header(bytes, path_);
+    const auto header = decode_segment_header(bytes, path);
     return !header || segment.size < header->file_bytes;
 }
 
 /// Only the last segment is read whole: a start must not cost what the history weighs.
 Status Journal::adopt(std::vector<std::uint64_t> numbers) {
-    SparseBytes last;
-    const auto read_last = [&]() -> Status {
-        if (numbers.empty()) return {};
-        path_ = segment_path(options_.directory, numbers.back());
-        last = CFSGATE_TRY(read_segment(path_));
-        // It may hold the last changes, and the disk may give them at the next attempt.
-        if (last.fault) return tl::unexpected(*last.fault);
-        return {};
-    };
-    CFSGATE_TRY(read_last());
-    if (!numbers.empty() && was_never_begun(numbers.back(), last)) {
-        log_->warn("recreating uninitialized journal segment {}", path_);
+    if (!numbers.empty() && CFSGATE_TRY(was_never_begun(numbers.back()))) {
         segment_to_begin_ = numbers.back();
         numbers.pop_back();
-        CFSGATE_TRY(read_last());
+        log_->warn("recreating uninitialized journal segment {}",
+                   segment_path(options_.directory, segment_to_begin_));
     }
     const std::uint64_t known = options_.known.segment;
     if (numbers.empty() ? known != 0 : numbers.back() < known) {
@@ -175,7 +171,7 @@ Status Journal::adopt(std::vector<std::uint64_t> numbers) {
         number_ = numbers.back();
         numbers.pop_back();
         CFSGATE_TRY(note_segments(numbers));
-        CFSGATE_TRY(adopt_last(last));
+        CFSGATE_TRY(adopt_last());
     }
     if (appended() >= options_.known.last) return {};
     return fail(Errno::Corrupt, options_.directory + ": the journal ends at record " +
@@ -197,20 +193,21 @@ Status Journal::check_end(const SegmentInfo& last) const {
     return {};
 }
 
-Status Journal::adopt_last(const SparseBytes& segment) {
-    const std::string_view bytes = segment.bytes;
-    SegmentInfo last =
-        CFSGATE_TRY(scan_segment_bytes(bytes, path_, number_, options_.store_id, nullptr));
-    last.file_bytes = segment.size;
+Status Journal::adopt_last() {
+    path_ = segment_path(options_.directory, number_);
+    const SegmentInfo last =
+        CFSGATE_TRY(scan_segment(options_.directory, number_, options_.store_id, nullptr, index_));
+    // It may hold the last changes, and the disk may give them at the next attempt.
+    if (last.fault) return tl::unexpected(*last.fault);
     CFSGATE_TRY(check_end(last));
     next_ = last.first.value() + last.records;
     offset_ = last.end;
     unproven_ = last.unproven;
-    size_ = segment.size;
+    size_ = last.file_bytes;
     crc_ = last.last_crc;
     committed_next_ = next_;
     appended_ = next_ - 1;
-    end_is_torn_ = !all_zero(bytes.substr(offset_));
+    end_is_torn_ = !last.rest.empty();
     UniqueFd fd = CFSGATE_TRY(open_file(path_, O_RDWR));
     file_identity_ = CFSGATE_TRY(file_identity(fd.get(), path_));
     CFSGATE_TRY(watch_end(options_, path_, offset_));
@@ -338,6 +335,7 @@ Status Journal::write() {
         return status;
     }
     note_write(options_, offset_, pending_);
+    index_->note({number_, offset_, crc_, Sequence(committed_next_)});
     const std::size_t written = pending_.size();
     bytes_written_ += written;
     offset_ += written;
@@ -502,6 +500,7 @@ std::vector<JournalSegment> Journal::segments() const {
 }
 
 void Journal::forget_segments(std::uint64_t number) {
+    index_->forget(0, number);
     const MutexLock lock(mutex_);
     std::erase_if(segments_, [&](const JournalSegment& one) { return one.number <= number; });
 }

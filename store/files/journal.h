@@ -105,6 +105,7 @@ public:
     std::vector<JournalSegment> segments() const CFSGATE_EXCLUDES(mutex_);
     /// The segments up to `number` were deleted.
     void forget_segments(std::uint64_t number) CFSGATE_EXCLUDES(mutex_);
+    const SharedIndex& index() const { return index_; }
 
 private:
     explicit Journal(JournalOptions options, Logger log)
@@ -113,9 +114,9 @@ private:
     Status begin_segment(std::uint64_t number, std::uint64_t bytes_min,
                          std::uint64_t bytes_max = UINT64_MAX);
     Status adopt(std::vector<std::uint64_t> numbers);
-    Status adopt_last(const SparseBytes& segment);
+    Status adopt_last();
     Status check_end(const SegmentInfo& last) const;
-    bool was_never_begun(std::uint64_t number, const SparseBytes& segment) const;
+    Result<bool> was_never_begun(std::uint64_t number) const;
     Status note_segments(const std::vector<std::uint64_t>& numbers);
     Status check_place() CFSGATE_EXCLUDES(mutex_);
     tl::unexpected<Error> give_up(const Error& error) CFSGATE_EXCLUDES(mutex_);
@@ -124,6 +125,7 @@ private:
 
     JournalOptions options_;
     Logger log_;
+    const SharedIndex index_ = std::make_shared<JournalIndex>();
     // The writer's own.
     std::string pending_;
     std::uint64_t next_ = 1;

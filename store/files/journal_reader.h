@@ -33,10 +33,6 @@ struct JournalSegment {
         Sequence(UINT64_MAX);  ///< where the next segment begins; nothing counts from there
     std::uint64_t file_bytes = 0;
 };
-/// Why the disk cannot read records of this segment up to `upto`; nothing if all are there. `found`: all of them that
-/// were read.
-std::optional<Error> hidden_by_fault(const JournalSegment& segment, const SegmentInfo& found,
-                                     Sequence upto = Sequence(UINT64_MAX));
 /// Puts a newer segment behind the others, which ends the last one of them.
 void add_segment(std::vector<JournalSegment>& segments, JournalSegment newer);
 
@@ -53,18 +49,33 @@ auto persistently(const F& read) -> decltype(read()) {
     return result;
 }
 
-/// Reads the journal of a directory, also while a daemon appends to it. Threads: any.
+/// Gets a record, whose payload is valid during the call. Returns whether reading continues.
+using RecordVisitor = std::function<Result<bool>(Sequence, std::string_view payload)>;
+
+/// Where a segment's good records end, if a reader has found that before the next segment's first one.
+struct EarlyEnd {
+    Sequence next;           ///< the first record that it lacks
+    bool is_abrupt = false;  ///< see SegmentReader::ends_abruptly()
+};
+
+/// Reads the journal of a directory, also while a daemon appends to it. With the store's index, it reads
+/// little more than the records that it hands over, and so does not notice damage before them.
+/// Threads: any.
 class JournalReader {
 public:
     /// Looks at the headers alone. Errors: NotFound for a segment that is pruned meanwhile.
-    static Result<JournalReader> open(const std::string& directory, std::uint64_t store_id);
+    static Result<JournalReader> open(const std::string& directory, std::uint64_t store_id,
+                                      SharedIndex index = {});
     /// The same for these segments only, ascending.
     static Result<JournalReader> open(const std::string& directory, std::uint64_t store_id,
                                       const std::vector<std::uint64_t>& numbers);
     /// For the one who writes the journal, and knows its segments.
     JournalReader(std::string directory, std::uint64_t store_id,
-                  std::vector<JournalSegment> segments)
-        : directory_(std::move(directory)), store_id_(store_id), segments_(std::move(segments)) {}
+                  std::vector<JournalSegment> segments, SharedIndex index = {})
+        : directory_(std::move(directory)),
+          store_id_(store_id),
+          segments_(std::move(segments)),
+          index_(index ? std::move(index) : std::make_shared<JournalIndex>()) {}
 
     /// Oldest first.
     const std::vector<JournalSegment>& segments() const { return segments_; }
@@ -81,10 +92,19 @@ public:
         Error why;
     };
     const std::vector<Unreadable>& unreadable() const { return unreadable_; }
+    JournalIndex& index() const { return *index_; }
 
-    /// Hands over the records of one segment that count. What is returned is about the whole file.
-    /// Errors: Corrupt, NotFound, those of the sink.
-    Result<SegmentInfo> read(const JournalSegment& segment, const RecordSink& sink) const;
+    /// Verifies one segment and hands over its records that count. The result is about the whole file.
+    /// Errors: those of scan_segment().
+    Result<SegmentInfo> scan(const JournalSegment& segment, const RecordSink& sink) const;
+    /// Visits a segment's records from `from` on, oldest first. Errors: NotFound, Corrupt for its header;
+    /// InputOutput; those of the visitor.
+    Result<std::optional<EarlyEnd>> read_forward(const JournalSegment& segment, Sequence from,
+                                                 const RecordVisitor& visit) const;
+    /// Visits its records before `before`, newest first, and holds one indexed block of them at a time.
+    /// Errors: the same; Corrupt if it meets damage that the index has led it past.
+    Result<std::optional<EarlyEnd>> read_backward(const JournalSegment& segment, Sequence before,
+                                                  const RecordVisitor& visit) const;
     /// Hands over every record behind `after` and up to `upto`, in order. Where some are missing, that
     /// shows in their numbers.
     Status read(Sequence after, Sequence upto, const RecordSink& sink) const;
@@ -96,6 +116,7 @@ private:
     std::string directory_;
     std::uint64_t store_id_;
     std::vector<JournalSegment> segments_;
+    SharedIndex index_;
     std::vector<Unreadable> unreadable_;
 };
 

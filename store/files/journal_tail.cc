@@ -12,12 +12,10 @@ Result<JournalTail::Stretch> JournalTail::find_next() const {
     const JournalReader journal = CFSGATE_TRY(JournalReader::open(directory_, store_id_));
     for (const JournalSegment& segment : journal.segments()) {
         if (next < segment.first || next >= segment.end) continue;
-        const SegmentPlace from =
-            segment.number == place_.number
-                ? place_
-                : CFSGATE_TRY(SegmentReader::first_place(directory_, segment.number, store_id_));
-        SegmentReader reader = CFSGATE_TRY(SegmentReader::open(directory_, from));
-        while (reader.place().next < next && CFSGATE_TRY(reader.next())) continue;
+        auto reader =
+            CFSGATE_TRY(SegmentReader::open(directory_, segment.number, store_id_, index_));
+        // A purge may have rewritten the segment.
+        if (!reader.resume_at(place_)) CFSGATE_TRY(reader.seek(next));
         return Stretch{std::move(reader), segment.end};
     }
     return fail(Errno::NotFound,
@@ -36,12 +34,10 @@ Status JournalTail::read(Sequence upto, std::size_t most, const RecordSink& sink
             last_ = sequence;
             place_ = stretch.reader.place();
         }
-        if (last_ != before) continue;
-        if (place_.number == 0) {
+        if (last_ == before) {
             return fail(Errno::Corrupt,
                         "journal record " + std::to_string(before.value() + 1) + " cannot be read");
         }
-        place_ = {};  // a purge has written the segment anew
     }
     return {};
 }

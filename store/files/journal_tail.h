@@ -16,11 +16,19 @@ namespace cfsgate::store {
 class JournalTail {
 public:
     /// Begins behind record `after`.
-    JournalTail(std::string directory, std::uint64_t store_id, Sequence after)
-        : directory_(std::move(directory)), store_id_(store_id), last_(after) {}
+    JournalTail(std::string directory, std::uint64_t store_id, Sequence after, SharedIndex index)
+        : directory_(std::move(directory)),
+          store_id_(store_id),
+          last_(after),
+          index_(std::move(index)) {}
 
     /// The last record that was handed over, or was known at the beginning.
     Sequence last() const { return last_; }
+    /// Continues behind that record.
+    void skip_to(Sequence after) {
+        last_ = after;
+        place_ = {};
+    }
     /// Hands over the next `most` records up to `upto`, which must have been written.
     /// Errors: NotFound where they are pruned; Corrupt; those of the sink, which gets that record again.
     Status read(Sequence upto, std::size_t most, const RecordSink& sink);
@@ -36,6 +44,7 @@ private:
     std::string directory_;
     std::uint64_t store_id_;
     Sequence last_;
+    SharedIndex index_;
     SegmentPlace place_;  ///< behind `last_`; without a number: not known
 };
 

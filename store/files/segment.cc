@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 
 #include "store/base/bytes.h"
@@ -22,14 +23,14 @@ constexpr std::uint32_t kFlushedMagic = 0x53736663;  // "cfsS": all before it ha
 /// Headers of earlier versions do not say it; all of those segments were made so large, or larger.
 constexpr std::uint64_t kOldSegmentBytes = 16ULL << 20;
 constexpr std::string_view kSegmentPrefix = "journal.";
-/// More than any record has: a tree that was taken over, in one.
-constexpr std::uint32_t kPayloadBytesMax = 1U << 30;
 
 std::uint32_t record_crc(std::uint32_t previous, std::uint64_t sequence, std::string_view payload) {
+    // Most records are so short that the number of calls decides the cost.
+    const std::array fields{
+        little_endian(std::uint64_t{previous} | std::uint64_t{payload.size()} << 32U),
+        little_endian(sequence)};
     Crc32c crc;
-    crc.add_number(previous);
-    crc.add_number(static_cast<std::uint32_t>(payload.size()));
-    crc.add_number(sequence);
+    crc.add({reinterpret_cast<const char*>(fields.data()), sizeof(fields)});
     crc.add(payload);
     return crc.value();
 }
@@ -92,30 +93,6 @@ bool tells_of_a_flush(std::string_view rest, std::uint64_t damaged, std::uint32_
         }
     }
     return false;
-}
-
-/// Finds the end of the good records. The last one may reach into zeros that were left out; these are
-/// put back.
-std::size_t end_of_records(SparseBytes& segment, const SegmentHeader& header) {
-    std::size_t end = kSegmentHeaderBytes;
-    std::uint32_t crc = header.crc;
-    for (std::uint64_t expected = header.first.value();; ++expected) {
-        const auto put_back = [&](std::size_t size) {
-            segment.bytes.resize(
-                std::max(segment.bytes.size(), std::min<std::size_t>(segment.size, size)), '\0');
-        };
-        put_back(end + kRecordHeaderBytes);
-        ByteReader sizes(std::string_view(segment.bytes).substr(end));
-        sizes.take<std::uint32_t>();
-        const auto payload_bytes = sizes.take<std::uint32_t>();
-        if (payload_bytes > segment.size - end) return end;
-        put_back(end + kRecordHeaderBytes + payload_bytes);
-        ByteReader in(std::string_view(segment.bytes).substr(end));
-        const auto record = take_record(in);
-        if (!record || record->sequence != expected || !record->follows(crc)) return end;
-        crc = record->crc;
-        end += kRecordHeaderBytes + payload_bytes;
-    }
 }
 
 }  // namespace
@@ -193,111 +170,131 @@ Result<SegmentHeader> read_segment_header(const std::string& directory, std::uin
     return decode_segment_header(bytes, path);
 }
 
-Result<SegmentPlace> SegmentReader::first_place(const std::string& directory, std::uint64_t number,
-                                                std::uint64_t store_id) {
-    const SegmentHeader header = CFSGATE_TRY(read_segment_header(directory, number));
-    if (!header.belongs_to(store_id, number)) {
-        return fail(Errno::Corrupt, segment_path(directory, number) +
-                                        ": belongs to another store or journal position");
+Result<SegmentReader> SegmentReader::open(const std::string& directory, std::uint64_t number,
+                                          std::uint64_t store_id, SharedIndex index) {
+    SegmentReader reader;
+    reader.path_ = segment_path(directory, number);
+    const std::string& path = reader.path_;
+    reader.file_ = CFSGATE_TRY(open_file(path, O_RDONLY));
+    const auto bytes = CFSGATE_TRY(read_range(reader.file_.get(), 0, kSegmentHeaderBytes, path));
+    reader.header_ = CFSGATE_TRY(decode_segment_header(bytes, path));
+    if (!reader.header_.belongs_to(store_id, number)) {
+        return fail(Errno::Corrupt, path + ": belongs to another store or journal position");
     }
-    return SegmentPlace{number, kSegmentHeaderBytes, header.crc, header.first};
+    const off_t size = ::lseek(reader.file_.get(), 0, SEEK_END);
+    if (size < 0) return fail_posix(errno, path);
+    reader.file_bytes_ = static_cast<std::uint64_t>(size);
+    reader.index_ = std::move(index);
+    reader.rewind();
+    return reader;
 }
 
-Result<SegmentReader> SegmentReader::open(const std::string& directory, const SegmentPlace& place) {
-    return SegmentReader(CFSGATE_TRY(open_file(segment_path(directory, place.number), O_RDONLY)),
-                         place);
-}
-
-/// At least `size` bytes, if the file has so many.
-Result<std::string_view> SegmentReader::bytes_from_here(std::size_t size) {
-    constexpr std::size_t kPieceBytes = 64UL << 10;
-    const std::uint64_t used = place_.offset - piece_offset_;
-    if (used + size > piece_.size()) {
-        piece_.resize(std::max(size, kPieceBytes));
-        piece_offset_ = place_.offset;
-        std::size_t filled = 0;
-        while (filled < size) {
-            const ssize_t count =
-                ::pread(file_.get(), piece_.data() + filled, piece_.size() - filled,
-                        static_cast<off_t>(piece_offset_ + filled));
-            if (count < 0) return fail_posix(errno, "cannot read the journal");
-            if (count == 0) break;
-            filled += static_cast<std::size_t>(count);
-        }
-        piece_.resize(filled);
-    }
+/// The bytes from the current place on that have been read.
+std::string_view SegmentReader::buffered() const {
+    if (place_.offset < piece_offset_ || place_.offset > piece_offset_ + piece_.size()) return {};
     return std::string_view(piece_).substr(place_.offset - piece_offset_);
 }
 
+/// Buffers `size` bytes, if the file has so many. Reads end at multiples of the piece size, so that an
+/// unreadable block hides no record before it.
+Status SegmentReader::fill(std::size_t size) {
+    constexpr std::size_t kPieceBytes = 16UL << 10;
+    std::size_t filled = buffered().size();
+    piece_.erase(0, piece_.size() - filled);
+    piece_offset_ = place_.offset;
+    piece_.resize(size + (kPieceBytes - (piece_offset_ + size) % kPieceBytes) % kPieceBytes);
+    Status done;
+    while (filled < size) {
+        const ssize_t count = ::pread(file_.get(), piece_.data() + filled, piece_.size() - filled,
+                                      static_cast<off_t>(piece_offset_ + filled));
+        if (count < 0 && errno == EINTR) continue;
+        if (count < 0) done = fail_posix(errno, path_);
+        if (count <= 0) break;
+        filled += static_cast<std::size_t>(count);
+    }
+    piece_.resize(filled);
+    return done;
+}
+
 Result<std::optional<std::string_view>> SegmentReader::next() {
-    ByteReader head(CFSGATE_TRY(bytes_from_here(kRecordHeaderBytes)));
-    const bool is_record = is_record_magic(head.take<std::uint32_t>());
-    const auto payload_bytes = head.take<std::uint32_t>();
-    if (!is_record || payload_bytes > kPayloadBytesMax) return std::optional<std::string_view>();
-    const std::size_t size = kRecordHeaderBytes + payload_bytes;
-    ByteReader in(CFSGATE_TRY(bytes_from_here(size)));
+    if (buffered().size() < kRecordHeaderBytes) CFSGATE_TRY(fill(kRecordHeaderBytes));
+    ByteReader head(buffered());
+    const auto magic = head.take<std::uint32_t>();
+    const std::size_t size = kRecordHeaderBytes + head.take<std::uint32_t>();
+    is_torn_ = magic != 0;
+    if (!is_record_magic(magic) || place_.offset + size > file_bytes_) {
+        return std::optional<std::string_view>();
+    }
+    if (buffered().size() < size) CFSGATE_TRY(fill(size));
+    ByteReader in(buffered());
     const auto record = take_record(in);
     if (!record || Sequence(record->sequence) != place_.next || !record->follows(place_.crc)) {
         return std::optional<std::string_view>();
     }
+    if (index_ && std::exchange(noted_block_, place_.block()) != place_.block()) {
+        index_->note(place_);
+    }
+    follows_flush_ = magic == kFlushedMagic;
     place_.offset += size;
     place_.crc = record->crc;
     place_.next = Sequence(record->sequence + 1);
     return std::optional(record->payload);
 }
 
-Result<SparseBytes> read_segment(const std::string& path) {
-    SparseBytes segment = CFSGATE_TRY(read_sparse_file(path));
-    if (segment.fault && segment.readable < kSegmentHeaderBytes) {
-        return tl::unexpected(*segment.fault);
+/// A read error only disqualifies the place. If it matters, reading from the first record meets it too.
+bool SegmentReader::resume_at(const SegmentPlace& place) {
+    place_ = place;
+    const bool continues = place.number == header_.number && next().value_or(std::nullopt);
+    place_ = place;
+    if (!continues) rewind();
+    return continues;
+}
+
+void SegmentReader::move_near(Sequence wanted) {
+    const auto hint = index_ ? index_->place_before(header_.number, wanted) : std::nullopt;
+    if (!hint) return rewind();
+    if (!resume_at(*hint)) index_->forget(header_.number, header_.number);
+}
+
+Status SegmentReader::seek(Sequence wanted) {
+    move_near(wanted);
+    while (place_.next < wanted) {
+        if (!CFSGATE_TRY(next())) break;
     }
-    if (const auto header = decode_segment_header(segment.bytes, path)) {
-        const std::size_t end = end_of_records(segment, *header);
-        if (all_zero(std::string_view(segment.bytes).substr(end))) return segment;
-    }
-    segment.bytes.resize(segment.size, '\0');
-    return segment;
+    return {};
 }
 
 Result<SegmentInfo> scan_segment(const std::string& directory, std::uint64_t number,
-                                 std::uint64_t store_id, const RecordSink& sink) {
-    const std::string path = segment_path(directory, number);
-    const SparseBytes segment = CFSGATE_TRY(read_segment(path));
-    SegmentInfo info = CFSGATE_TRY(scan_segment_bytes(segment.bytes, path, number, store_id, sink));
-    info.file_bytes = segment.size;
-    info.fault = segment.fault;
-    return info;
-}
-
-Result<SegmentInfo> scan_segment_bytes(std::string_view bytes, const std::string& path,
-                                       std::uint64_t number, std::uint64_t store_id,
-                                       const RecordSink& sink) {
-    const SegmentHeader header = CFSGATE_TRY(decode_segment_header(bytes, path));
-    if (!header.belongs_to(store_id, number)) {
-        return fail(Errno::Corrupt, path + ": belongs to another store or journal position");
-    }
+                                 std::uint64_t store_id, const RecordSink& sink,
+                                 SharedIndex index) {
+    auto reader = CFSGATE_TRY(SegmentReader::open(directory, number, store_id, std::move(index)));
     SegmentInfo info;
     info.number = number;
-    info.first = header.first;
-    info.end = kSegmentHeaderBytes;
+    info.first = reader.header().first;
     info.unproven = kSegmentHeaderBytes;
-    info.last_crc = header.crc;
-    info.file_bytes = bytes.size();
-    info.made_bytes = header.file_bytes;
-    ByteReader in(bytes.substr(kSegmentHeaderBytes));
-    for (std::uint64_t expected = header.first.value();; ++expected) {
-        const auto record = take_record(in);
-        if (!record || record->sequence != expected || !record->follows(info.last_crc)) break;
-        if (sink) CFSGATE_TRY(sink(Sequence(expected), record->payload));
-        if (record->magic == kFlushedMagic) info.unproven = info.end;
-        info.last_crc = record->crc;
-        info.records += 1;
-        info.end += kRecordHeaderBytes + record->payload.size();
+    info.made_bytes = reader.header().file_bytes;
+    SegmentPlace end = reader.place();
+    auto payload = reader.next();
+    for (; payload && *payload; payload = reader.next()) {
+        if (sink) CFSGATE_TRY(sink(end.next, **payload));
+        if (reader.follows_flush()) info.unproven = end.offset;
+        end = reader.place();
     }
-    const std::string_view rest = bytes.substr(info.end);
-    info.torn = ByteReader(rest).take<std::uint32_t>() != 0;
-    info.damaged = !all_zero(rest) &&
-                   tells_of_a_flush(rest, header.first.value() + info.records, info.last_crc);
+    if (!payload && !is_damage(payload.error())) return tl::unexpected(payload.error());
+    info.records = end.next.value() - info.first.value();
+    info.end = end.offset;
+    info.last_crc = end.crc;
+
+    SparseBytes rest = CFSGATE_TRY(read_sparse_file(segment_path(directory, number), info.end));
+    info.file_bytes = rest.size;
+    // Records after a failed read are unknown, also if the disk has returned them the second time.
+    info.fault = payload ? rest.fault : std::optional(payload.error());
+    info.readable = payload ? rest.readable : info.end;
+    info.rest = std::move(rest.bytes);
+    // A record there can end in the zeros that were left out.
+    if (!info.rest.empty()) info.rest.resize(rest.size - info.end, '\0');
+    info.torn = ByteReader(info.rest).take<std::uint32_t>() != 0;
+    info.damaged = tells_of_a_flush(info.rest, end.next.value(), end.crc);
     return info;
 }
 
@@ -306,10 +303,10 @@ Result<std::optional<std::string>> change_segment(const std::string& directory,
                                                   Sequence end, const PayloadChange& change) {
     const std::string path = segment_path(directory, number);
     const std::string before = CFSGATE_TRY(read_file(path));
-    const SegmentInfo info =
-        CFSGATE_TRY(scan_segment_bytes(before, path, number, store_id, nullptr));
+    const SegmentInfo info = CFSGATE_TRY(scan_segment(directory, number, store_id, nullptr));
+    if (info.fault) return tl::unexpected(*info.fault);
     const std::uint64_t next = info.first.value() + info.records;
-    if (next < end.value() && !all_zero(std::string_view(before).substr(info.end))) {
+    if (next < end.value() && !info.rest.empty()) {
         return fail(Errno::Corrupt, path + ": record " + std::to_string(next) +
                                         " is corrupt, and more records may follow it");
     }

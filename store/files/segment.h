@@ -26,6 +26,7 @@
 #include "store/base/result.h"
 #include "store/base/unique_fd.h"
 #include "store/files/file_io.h"
+#include "store/files/journal_index.h"
 
 namespace cfsgate::store {
 
@@ -71,6 +72,8 @@ struct SegmentInfo {
     bool torn = false;                ///< bytes that are no record follow the last good one
     bool damaged = false;             ///< among them is a record that had been flushed
     std::optional<Error> fault = {};  ///< why the disk cannot read all of the file
+    std::uint64_t readable = 0;       ///< the offset of that fault
+    std::string rest;                 ///< the file from `end` on; empty if that is all zeros
 
     /// The missing part may have held records, unless zeros follow the last good one.
     bool cut_short() const { return file_bytes < made_bytes; }
@@ -78,51 +81,57 @@ struct SegmentInfo {
 
 using RecordSink = std::function<Status(Sequence, std::string_view payload)>;
 
-/// Reads one segment; `sink` gets each good record, up to a place that the disk cannot read. Errors: Corrupt
-/// for a bad header, or one of another store or number; InputOutput for one that cannot be read; those of the sink.
-Result<SegmentInfo> scan_segment(const std::string& directory, std::uint64_t number,
-                                 std::uint64_t store_id, const RecordSink& sink);
-/// The same for a file's bytes; `path` is for messages.
-Result<SegmentInfo> scan_segment_bytes(std::string_view bytes, const std::string& path,
-                                       std::uint64_t number, std::uint64_t store_id,
-                                       const RecordSink& sink);
-/// A place between two records of a segment.
-struct SegmentPlace {
-    std::uint64_t number = 0;
-    std::uint64_t offset = 0;
-    std::uint32_t crc = 0;  ///< of the record before it
-    Sequence next;          ///< of the record behind it
-};
-
-/// Reads a segment record by record from any place on, also while it is written.
+/// Reads a segment record by record, also while it is written. All reading of the journal goes through
+/// it. It holds one record and a few KiB. Threads: one at a time.
 class SegmentReader {
 public:
-    /// Errors: NotFound; Corrupt for a bad header, or one of another store or number.
-    static Result<SegmentPlace> first_place(const std::string& directory, std::uint64_t number,
-                                            std::uint64_t store_id);
-    /// Errors: NotFound.
-    static Result<SegmentReader> open(const std::string& directory, const SegmentPlace& place);
+    /// Before the first record. It notes the places that it passes in `index`, which may be null.
+    /// Errors: NotFound; Corrupt for a bad header, or one of another store or number; InputOutput.
+    static Result<SegmentReader> open(const std::string& directory, std::uint64_t number,
+                                      std::uint64_t store_id, SharedIndex index);
 
+    const SegmentHeader& header() const { return header_; }
     const SegmentPlace& place() const { return place_; }
-    /// The payload of the next record, until the next call. None where no good one follows: at the end, or
-    /// where the file was written anew.
+    /// The payload of the next record, until the next call. None if no good one follows.
+    /// Errors: InputOutput.
     Result<std::optional<std::string_view>> next();
+    /// All records before the last one from next() had been flushed when it was written.
+    bool follows_flush() const { return follows_flush_; }
+    /// After next() has returned none: other bytes than zeros follow, or the file was truncated.
+    bool ends_abruptly() const { return is_torn_ || file_bytes_ < header_.file_bytes; }
+
+    /// Moves to `place` if a good record of this file continues it, and otherwise to the first record.
+    bool resume_at(const SegmentPlace& place);
+    /// Moves to the last indexed place from which reading reaches the record `wanted`.
+    void move_near(Sequence wanted);
+    /// Moves before the record `wanted`, or to the end of the good records before it.
+    Status seek(Sequence wanted);
 
 private:
-    SegmentReader(UniqueFd file, const SegmentPlace& place)
-        : file_(std::move(file)), place_(place) {}
-    Result<std::string_view> bytes_from_here(std::size_t size);
+    SegmentReader() = default;
+    void rewind() { place_ = {header_.number, kSegmentHeaderBytes, header_.crc, header_.first}; }
+    std::string_view buffered() const;
+    Status fill(std::size_t size);
 
+    std::string path_;
     UniqueFd file_;
+    std::uint64_t file_bytes_ = 0;
+    SegmentHeader header_;
+    SharedIndex index_;
     SegmentPlace place_;
+    std::uint64_t noted_block_ = 0;
     std::string piece_;
     std::uint64_t piece_offset_ = 0;
+    bool follows_flush_ = false;
+    bool is_torn_ = false;
 };
 
-/// The whole file, for who scans it and looks at the rest too. The zeros behind its records, which are
-/// most of it, are left out unless anything else stands there: memory that is touched costs more than
-/// reading. Errors: NotFound; InputOutput where not even the header can be read.
-Result<SparseBytes> read_segment(const std::string& path);
+/// Verifies a whole segment, including what follows its records, for a start, a check or a repair.
+/// `sink` gets each good record, up to a place that the disk cannot read. Errors: those of
+/// SegmentReader::open() and of the sink.
+Result<SegmentInfo> scan_segment(const std::string& directory, std::uint64_t number,
+                                 std::uint64_t store_id, const RecordSink& sink,
+                                 SharedIndex index = {});
 
 /// Returns what a record's payload is to be.
 using PayloadChange = std::function<Result<std::string>(Sequence, std::string_view payload)>;

@@ -30,29 +30,32 @@ Result<Cursor> parse_cursor(std::string_view text) {
     return fail(Errno::Invalid, "'" + std::string(text) + "' is not a valid cursor");
 }
 
-Result<ChangeFeed> ChangeFeed::behind(const std::string& directory, Sequence record) {
+Result<ChangeFeed> ChangeFeed::behind(const std::string& directory, Sequence record,
+                                      const SharedIndex& index) {
     const std::uint64_t store = CFSGATE_TRY(read_state_file(directory)).ids.store;
     if (record == Sequence(0)) {
         const Cursor beginning{Version(0), record, static_cast<std::uint32_t>(store)};
-        return ChangeFeed(directory, JournalTail(directory, store, record), beginning);
+        return ChangeFeed(directory, JournalTail(directory, store, record, index), beginning);
     }
     // Reading the record moves the cursor behind it.
     const Sequence previous(record.value() - 1);
-    ChangeFeed feed(directory, JournalTail(directory, store, previous), {Version(0), previous});
+    ChangeFeed feed(directory, JournalTail(directory, store, previous, index),
+                    {Version(0), previous});
     const auto read = feed.next(record, 1);
     // A repair leaves a place in the order that only a snapshot has.
     if (read || feed.pass_lost_records(record)) return feed;
     return tl::unexpected(read.error());
 }
 
-Result<ChangeFeed> ChangeFeed::from(const std::string& directory, const Cursor& cursor) {
-    auto feed = behind(directory, cursor.record);
+Result<ChangeFeed> ChangeFeed::from(const std::string& directory, const Cursor& cursor,
+                                    const SharedIndex& index) {
+    auto feed = behind(directory, cursor.record, index);
     if (feed && feed->cursor() == cursor) return feed;
     if (!feed && feed.error().code != Errno::NotFound && !is_damage(feed.error())) {
         return feed;
     }
     // The changes that have replaced lost ones are younger than the cursor.
-    const History history = CFSGATE_TRY(History::open(directory));
+    const History history = CFSGATE_TRY(History::open(directory, index));
     const HistoryQuery older{
         .until = cursor.mark, .from = Sequence(cursor.record.value() + 1), .most = 1};
     const auto common = CFSGATE_TRY(history.find(older));
@@ -75,8 +78,7 @@ Result<HistoryRecord> ChangeFeed::pass_lost_records(Sequence upto) {
         return fail(Errno::Corrupt,
                     "journal record " + std::to_string(lost.value()) + " cannot be read");
     }
-    tail_ = JournalTail(directory_, CFSGATE_TRY(read_state_file(directory_)).ids.store,
-                        snapshot->record);
+    tail_.skip_to(snapshot->record);
     cursor_ = *snapshot;
     HistoryRecord record;
     record.kind = HistoryRecord::Kind::Takeover;

@@ -32,10 +32,12 @@ Result<Cursor> parse_cursor(std::string_view text);
 class ChangeFeed {
 public:
     /// Begins behind a record, or before the first one with 0. Errors: NotFound where it is not kept.
-    static Result<ChangeFeed> behind(const std::string& directory, Sequence record);
+    static Result<ChangeFeed> behind(const std::string& directory, Sequence record,
+                                     const SharedIndex& index = {});
     /// Goes on from a cursor. Errors: NotFound where this history does not have that change; the text
     /// names the newest version that it may have had in common with the cursor's.
-    static Result<ChangeFeed> from(const std::string& directory, const Cursor& cursor);
+    static Result<ChangeFeed> from(const std::string& directory, const Cursor& cursor,
+                                   const SharedIndex& index = {});
 
     const Cursor& cursor() const { return cursor_; }
     /// The next `most` changes up to record `upto`, which must have been written; a takeover comes alone.

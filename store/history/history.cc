@@ -2,7 +2,6 @@
 #include "store/history/history.h"
 
 #include <algorithm>
-#include <map>
 #include <utility>
 
 #include "store/base/clock.h"
@@ -12,6 +11,7 @@
 #include "store/files/journal_reader.h"
 #include "store/files/snapshot.h"
 #include "store/files/state_file.h"
+#include "store/history/segment_summary.h"
 #include "store/history/time_search.h"
 #include "store/model/path.h"
 
@@ -53,38 +53,13 @@ bool is_at_or_below(const std::vector<std::string_view>& path, std::string_view 
            std::equal(path.begin(), path.end(), components.begin());
 }
 
-class Filter {
-public:
-    explicit Filter(const HistoryQuery& query) : query_(query) {}
-
-    bool passes(const HistoryRecord& record) const {
-        if (record.stamp.time < query_.since || record.stamp.time > query_.until) return false;
-        if (query_.from && query_.oldest_first && record.sequence <= *query_.from) return false;
-        if (query_.from && !query_.oldest_first && record.sequence >= *query_.from) return false;
-        return concerns(record, {query_.path});
-    }
-    /// Nothing of the segment can pass.
-    bool skips(const JournalSegment& segment) const {
-        if (!query_.from) return false;
-        if (query_.oldest_first) return segment.end.value() <= query_.from->value() + 1;
-        return segment.first >= *query_.from;
-    }
-
-private:
-    const HistoryQuery& query_;
-};
-
 /// A repair leaves a number without a record behind the journal that it found; nothing is missing there.
-std::optional<HistoryGap> gap_behind(const JournalSegment& segment, const SegmentInfo& read,
+std::optional<HistoryGap> gap_behind(const JournalSegment& segment,
+                                     const std::optional<EarlyEnd>& end,
                                      const JournalReader& journal) {
-    const Sequence next(read.first.value() + read.records);
-    if (segment.end == Sequence(UINT64_MAX) || next >= segment.end) return {};
-    const auto& all = journal.segments();
-    const bool next_is_there = std::any_of(all.begin(), all.end(), [&](const JournalSegment& one) {
-        return one.number == segment.number + 1;
-    });
-    if (next_is_there && !read.torn && !read.cut_short()) return {};
-    return HistoryGap{next, Sequence(segment.end.value() - 1)};
+    if (!end || segment.end == Sequence(UINT64_MAX)) return {};
+    if (journal.find(segment.number + 1) != nullptr && !end->is_abrupt) return {};
+    return HistoryGap{end->next, Sequence(segment.end.value() - 1)};
 }
 
 /// A segment without a good header does not say where it begins.
@@ -99,21 +74,67 @@ std::optional<HistoryGap> gap_before(const JournalSegment& segment, const Journa
     return HistoryGap{Sequence(), Sequence(segment.first.value() - 1)};
 }
 
-/// The times of the records around gaps: what is missing there is of the time between them.
-class Surroundings {
-public:
-    using Place = std::pair<Sequence, std::uint32_t>;
-    void add(const Place& record) { times_.insert(record); }
-    bool may_pass(const HistoryGap& gap, const HistoryQuery& query) const {
-        const auto behind = times_.find(Sequence(gap.last.value() + 1));
-        if (behind != times_.end() && behind->second < query.since) return false;
-        const auto before = times_.find(Sequence(gap.first.value() - 1));
-        return gap.first == Sequence() || before == times_.end() || before->second <= query.until;
-    }
+/// `unknown` if the record cannot be read.
+std::uint32_t time_of_record(const JournalReader& journal, std::uint64_t record,
+                             std::uint32_t unknown) {
+    std::uint32_t time = unknown;
+    const auto take = [&](Sequence, std::string_view payload) -> Status {
+        time = CFSGATE_TRY(decode_record_head(payload)).time;
+        return {};
+    };
+    return journal.read(Sequence(record - 1), Sequence(record), take) ? time : unknown;
+}
 
-private:
-    std::map<Sequence, std::uint32_t> times_;  ///< of the first and last record of each segment
-};
+/// The missing records are from the time between their neighbors.
+bool may_hide_match(const JournalReader& journal, const HistoryGap& gap,
+                    const HistoryQuery& query) {
+    return time_of_record(journal, gap.last.value() + 1, UINT32_MAX) >= query.since &&
+           (gap.first <= Sequence(1) ||
+            time_of_record(journal, gap.first.value() - 1, 0) <= query.until);
+}
+
+Result<std::vector<HistoryRecord>> find_records(const JournalReader& journal,
+                                                const HistoryQuery& query,
+                                                std::vector<HistoryGap>& gaps) {
+    const std::vector<std::string> paths{query.path};
+    std::vector<HistoryRecord> found;
+    const auto add = [&](Sequence sequence, std::string_view payload) -> Result<bool> {
+        const std::uint32_t time = CFSGATE_TRY(decode_record_head(payload)).time;
+        if (time < query.since || time > query.until) return true;
+        HistoryRecord record = CFSGATE_TRY(describe_record(sequence, payload));
+        if (query.path.empty() || concerns(record, paths)) found.push_back(std::move(record));
+        return found.size() < query.most;
+    };
+    const bool ascends = query.oldest_first;
+    const Sequence from = query.from.value_or(Sequence(ascends ? 0 : UINT64_MAX));
+    std::vector<JournalSegment> segments = journal.segments();
+    if (!ascends) std::reverse(segments.begin(), segments.end());
+    for (const JournalSegment& segment : segments) {
+        if (found.size() >= query.most) break;
+        if (ascends ? segment.end.value() - 1 <= from.value() : segment.first >= from) continue;
+        const auto end =
+            CFSGATE_TRY(ascends ? journal.read_forward(segment, Sequence(from.value() + 1), add)
+                                : journal.read_backward(segment, from, add));
+        for (const auto& gap : {gap_before(segment, journal), gap_behind(segment, end, journal)}) {
+            if (gap && may_hide_match(journal, *gap, query)) gaps.push_back(*gap);
+        }
+    }
+    return found;
+}
+
+/// A search that has met damage is repeated without the store's index. It then sees what a start would:
+/// each segment up to its first corrupt record.
+template <class F>
+auto search_journal(const PastSource& source, const F& search) {
+    SharedIndex index = source.index;
+    return persistently([&]() -> std::invoke_result_t<F, const JournalReader&> {
+        auto journal = JournalReader::open(source.directory, source.ids.store, index);
+        if (!journal) return tl::unexpected(journal.error());
+        auto found = search(*journal);
+        if (!found && is_damage(found.error())) index.reset();
+        return found;
+    });
+}
 
 Result<std::uint64_t> need_number(std::string_view text) {
     if (const auto number = parse_number(text)) return *number;
@@ -193,63 +214,31 @@ Result<Position> parse_position(std::string_view text) {
     return Position(Version(CFSGATE_TRY(need_number(text))));
 }
 
-Result<History> History::open(const std::string& directory) {
+Result<History> History::open(const std::string& directory, SharedIndex index) {
     const StateFile state = CFSGATE_TRY(read_state_file(directory));
-    return History(PastSource{directory, state.ids, state.from_empty},
-                   CFSGATE_TRY(HistoryPin::take(directory)));
+    HistoryPin pin = CFSGATE_TRY(HistoryPin::take(directory));
+    return History({directory, state.ids, state.from_empty, std::move(index)}, std::move(pin));
 }
 
 Result<std::vector<HistoryRecord>> History::find(const HistoryQuery& query,
                                                  std::vector<HistoryGap>* gaps) const {
     std::vector<HistoryGap> found;
-    auto records = persistently([&] {
+    auto records = search_journal(source_, [&](const JournalReader& journal) {
         found.clear();
-        return try_find(query, found);
+        return find_records(journal, query, found);
     });
     if (gaps != nullptr) *gaps = std::move(found);
     return records;
 }
 
-Result<std::vector<HistoryRecord>> History::try_find(const HistoryQuery& query,
-                                                     std::vector<HistoryGap>& gaps) const {
-    const JournalReader journal = CFSGATE_TRY(this->journal());
-    std::vector<JournalSegment> segments = journal.segments();
-    if (!query.oldest_first) std::reverse(segments.begin(), segments.end());
-    const Filter filter(query);
-    std::vector<HistoryRecord> found;
-    Surroundings surroundings;
-    for (const JournalSegment& segment : segments) {
-        if (found.size() >= query.most) break;
-        if (filter.skips(segment)) continue;
-        std::vector<HistoryRecord> here;
-        std::optional<Surroundings::Place> last;
-        const SegmentInfo read = CFSGATE_TRY(
-            journal.read(segment, [&](Sequence sequence, std::string_view payload) -> Status {
-                HistoryRecord record = CFSGATE_TRY(describe_record(sequence, payload));
-                if (!last) surroundings.add({sequence, record.stamp.time});
-                last = {sequence, record.stamp.time};
-                if (filter.passes(record)) here.push_back(std::move(record));
-                return {};
-            }));
-        if (auto fault = hidden_by_fault(segment, read)) return tl::unexpected(*fault);
-        if (last) surroundings.add(*last);
-        for (const auto& gap : {gap_before(segment, journal), gap_behind(segment, read, journal)}) {
-            if (gap) gaps.push_back(*gap);
-        }
-        if (!query.oldest_first) std::reverse(here.begin(), here.end());
-        std::move(here.begin(), here.end(), std::back_inserter(found));
-    }
-    std::erase_if(gaps, [&](const HistoryGap& gap) { return !surroundings.may_pass(gap, query); });
-    if (found.size() > query.most) found.resize(query.most);
-    return found;
-}
-
 Result<Sequence> History::locate(const Position& position) const {
-    return persistently([&]() -> Result<Sequence> {
-        if (const auto* version = std::get_if<Version>(&position)) return locate_version(*version);
-        if (const auto* sequence = std::get_if<Sequence>(&position)) return *sequence;
-        if (const auto* name = std::get_if<std::string>(&position)) return locate_snapshot(*name);
-        return locate_time(std::get<At>(position));
+    if (const auto* sequence = std::get_if<Sequence>(&position)) return *sequence;
+    if (const auto* name = std::get_if<std::string>(&position)) return locate_snapshot(*name);
+    return search_journal(source_, [&](const JournalReader& journal) -> Result<Sequence> {
+        const auto* const at = std::get_if<At>(&position);
+        if (at == nullptr) return locate_version(journal, std::get<Version>(position));
+        if (journal.segments().empty()) return fail(Errno::NotFound, "the journal is missing");
+        return find_state_at_time(source_, journal, at->time, at->now);
     });
 }
 
@@ -258,8 +247,7 @@ Result<Sequence> History::locate(const Position& position) const {
 ///
 /// The versions of a tree only rise. If a lower one follows, another tree has taken the place of the one here, as when
 /// this host joins a cluster. Other nodes mean something else by a version from before that.
-Result<Sequence> History::locate_version(Version version) const {
-    const JournalReader journal = CFSGATE_TRY(this->journal());
+Result<Sequence> History::locate_version(const JournalReader& journal, Version version) const {
     const auto& segments = journal.segments();
     std::optional<Sequence> found;
     Sequence lower;  // the newest place with a lower version
@@ -267,13 +255,16 @@ Result<Sequence> History::locate_version(Version version) const {
         if (there == version) found = std::max(at, found.value_or(at));
         if (there < version) lower = std::max(at, lower);
     };
-    for (auto segment = segments.rbegin(); segment != segments.rend(); ++segment) {
-        CFSGATE_TRY(
-            journal.read(*segment, [&](Sequence sequence, std::string_view payload) -> Status {
-                look(sequence, CFSGATE_TRY(decode_record_head(payload)).version);
-                return {};
-            }));
-        if (found) break;
+    const auto visit = [&](Sequence sequence, std::string_view payload) -> Result<bool> {
+        look(sequence, CFSGATE_TRY(decode_record_head(payload)).version);
+        return true;
+    };
+    for (auto segment = segments.rbegin(); segment != segments.rend() && !found; ++segment) {
+        const auto summary = CFSGATE_TRY(summarize_segment(journal, *segment));
+        if (summary && summary->lowest > version) continue;
+        const auto read = journal.read_forward(*segment, segment->first, visit);
+        // A snapshot or the saves may have a version that the disk cannot read here.
+        if (!read && read.error().code != Errno::InputOutput) return tl::unexpected(read.error());
     }
     for (const SnapshotFile& snapshot : CFSGATE_TRY(snapshots())) {
         if (found && snapshot.journal <= *found) continue;
@@ -311,12 +302,6 @@ Result<Sequence> History::locate_snapshot(const std::string& name) const {
     return fail(Errno::NotFound, "'" + name + "': no such snapshot; see cfsgate snapshot list");
 }
 
-Result<Sequence> History::locate_time(const At& at) const {
-    const JournalReader journal = CFSGATE_TRY(this->journal());
-    if (journal.segments().empty()) return fail(Errno::NotFound, "the journal is missing");
-    return find_state_at_time(source_, journal, at.time, at.now);
-}
-
 Result<PastState> History::state_at(Sequence at) const {
     auto tree = tree_at(at);
     if (tree) {
@@ -331,8 +316,8 @@ Result<PastState> History::state_at(Sequence at) const {
 }
 
 Result<PastState> load_state_at(const std::string& directory, Position position,
-                                const std::function<Sequence()>& last) {
-    const auto history = CFSGATE_TRY(History::open(directory));
+                                const std::function<Sequence()>& last, SharedIndex index) {
+    const auto history = CFSGATE_TRY(History::open(directory, std::move(index)));
     if (auto* at = std::get_if<At>(&position)) at->now = system_wall_clock()();
     const Sequence sequence = CFSGATE_TRY(history.locate(position));
     if (sequence > last()) {

@@ -92,9 +92,9 @@ Result<Position> parse_position(std::string_view text);
 class History {
 public:
     /// Errors: NotFound, Corrupt: there is no store.
-    static Result<History> open(const std::string& directory);
+    static Result<History> open(const std::string& directory, SharedIndex index = {});
 
-    /// `gaps` gets the gaps of the journal segments that were searched. The end of the last segment is none: it
+    /// `gaps` gets the gaps that the search has met. The end of the last segment is none: it
     /// may be written just now.
     Result<std::vector<HistoryRecord>> find(const HistoryQuery& query,
                                             std::vector<HistoryGap>* gaps = nullptr) const;
@@ -115,13 +115,7 @@ public:
 private:
     History(PastSource source, HistoryPin pin)
         : source_(std::move(source)), pin_(std::make_shared<HistoryPin>(std::move(pin))) {}
-    Result<JournalReader> journal() const {
-        return JournalReader::open(source_.directory, source_.ids.store);
-    }
-    Result<std::vector<HistoryRecord>> try_find(const HistoryQuery& query,
-                                                std::vector<HistoryGap>& gaps) const;
-    Result<Sequence> locate_version(Version version) const;
-    Result<Sequence> locate_time(const At& at) const;
+    Result<Sequence> locate_version(const JournalReader& journal, Version version) const;
     Result<Sequence> locate_snapshot(const std::string& name) const;
 
     PastSource source_;
@@ -131,6 +125,6 @@ private:
 /// The state at `position` in the history of this directory. `last` returns its newest record, and is
 /// called once the position is known. Errors: those of History::locate() and History::state_at().
 Result<PastState> load_state_at(const std::string& directory, Position position,
-                                const std::function<Sequence()>& last);
+                                const std::function<Sequence()>& last, SharedIndex index = {});
 
 }  // namespace cfsgate::store

@@ -26,17 +26,18 @@ Result<std::vector<Note>> read_notes(const std::string& directory, std::uint64_t
         }
         std::vector<Note>& notes = found.emplace_back();
         bool first = true;
-        const auto take = [&](Sequence, std::string_view payload) -> Status {
-            if (is_takeover_record(payload)) return {};
-            JournalRecord record = CFSGATE_TRY(decode_journal_record(payload));
-            if (std::exchange(first, false)) too_old = record.stamp.time < since;
-            if (record.note.empty() || record.stamp.time < since) return {};
+        const auto take = [&](Sequence, std::string_view payload) -> Result<bool> {
+            if (is_takeover_record(payload)) return true;
+            const bool is_old = CFSGATE_TRY(decode_record_head(payload)).time < since;
+            if (std::exchange(first, false)) too_old = is_old;
+            if (is_old) return true;
+            const JournalRecord record = CFSGATE_TRY(decode_journal_record(payload));
+            if (record.note.empty()) return true;
             ChangeNote note = CFSGATE_TRY(decode_change_note(record.note));
             if (!note.reply.empty()) notes.push_back({record.stamp.time, std::move(note.reply)});
-            return {};
+            return true;
         };
-        const SegmentInfo read = CFSGATE_TRY(journal.read(*segment, take));
-        if (auto fault = hidden_by_fault(*segment, read)) return tl::unexpected(*fault);
+        CFSGATE_TRY(journal.read_forward(*segment, segment->first, take));
         count += notes.size();
     }
     std::vector<Note> notes;

@@ -43,11 +43,13 @@ Result<MemoryTree> load_snapshot_tree(const PastSource& source, const SnapshotFi
 
 Status advance_tree(const PastSource& source, const JournalSurvey& journal, MemoryTree& tree,
                     Sequence upto, const ReplayWatch& watch) {
-    return read_records(source.directory, source.ids.store, journal, tree.journal(), upto,
-                        [&](Sequence sequence, std::string_view payload) -> Status {
-                            const auto entry = CFSGATE_TRY(replay_next(tree, payload));
-                            return watch ? watch(tree, sequence, payload, entry) : Status();
-                        });
+    return read_records(
+        source.directory, source.ids.store, journal, tree.journal(), upto,
+        [&](Sequence sequence, std::string_view payload) -> Status {
+            const auto entry = CFSGATE_TRY(replay_next(tree, payload));
+            return watch ? watch(tree, sequence, payload, entry) : Status();
+        },
+        source.index);
 }
 
 Result<MemoryTree> load_past_tree(const PastSource& source, Sequence at) {

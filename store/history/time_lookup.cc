@@ -44,6 +44,13 @@ void TimeLookup::add(Sequence sequence, std::uint32_t time, Record record) {
     }
 }
 
+TimeLookup::Effect TimeLookup::effect_of(std::uint32_t earliest, std::uint32_t latest) const {
+    if (time_ >= now_) return Effect::Extend;
+    if (passed_) return earliest > time_ ? Effect::Follow : Effect::DependsOnKind;
+    return open_ && latest <= time_ && is_plausible(earliest) ? Effect::Extend
+                                                              : Effect::DependsOnKind;
+}
+
 void TimeLookup::add_gap(Sequence first) {
     if (open_ && !passed_ && !gap_) gap_ = first;
 }

@@ -25,6 +25,16 @@ public:
     /// Records from `first` on are missing, up to the next one that is added.
     void add_gap(Sequence first);
 
+    /// What records with timestamps in a range would do next, whatever their kind.
+    enum class Effect : std::uint8_t {
+        Extend,  ///< each becomes the matching state, so adding the last one is enough
+        Follow,  ///< they can only end the match, which matters if an earlier time follows them
+        DependsOnKind,
+    };
+    Effect effect_of(std::uint32_t earliest, std::uint32_t latest) const;
+    /// Whether a state matches that no later change has ended.
+    bool has_open_match() const { return open_.has_value(); }
+
     /// Errors: NotFound if the time precedes the history, or a transfer has skipped it; Invalid if
     /// several states match, naming them; Corrupt if the state may lie in a gap.
     Result<Sequence> finish();

@@ -5,10 +5,12 @@
 #include <optional>
 #include <utility>
 
+#include "store/change/record.h"
 #include "store/files/file_io.h"
 #include "store/files/snapshot.h"
 #include "store/history/history.h"
 #include "store/history/saves/save_log.h"
+#include "store/history/segment_summary.h"
 #include "store/history/time_lookup.h"
 #include "store/model/path_rules.h"
 
@@ -63,6 +65,83 @@ Result<Sequence> add_saves(const SaveLog& log, Sequence upto, TimeLookup& lookup
     return covered;
 }
 
+/// Gives a TimeLookup the same result as adding every record would. With correct clocks, it decodes a
+/// single record, and reads only the segment that has it and the last one.
+class JournalTimes {
+public:
+    /// Adds the records after `start`. `lookup` has seen those up to `last`.
+    JournalTimes(const JournalReader& journal, TimeLookup& lookup, Sequence start, Sequence last)
+        : journal_(journal), lookup_(lookup), from_(start.value() + 1), last_(last) {}
+
+    Status add_all() {
+        for (const JournalSegment& segment : journal_.segments()) {
+            if (segment.end > from_) CFSGATE_TRY(add_segment(segment));
+        }
+        note_gap_before(journal_.segments().back().first);
+        return {};
+    }
+
+private:
+    Status add_segment(const JournalSegment& segment) {
+        const Sequence first = std::max(segment.first, from_);
+        const auto summary = CFSGATE_TRY(summarize_segment(journal_, segment));
+        if (summary &&
+            pass(first, Sequence(segment.end.value() - 1), summary->earliest, summary->latest))
+            return {};
+        const auto add = [this](Sequence sequence, std::string_view payload) -> Result<bool> {
+            const std::uint32_t time = CFSGATE_TRY(decode_record_head(payload)).time;
+            if (pass(sequence, sequence, time, time)) return true;
+            CFSGATE_TRY(add_postponed());
+            CFSGATE_TRY(add_decoded(sequence, payload));
+            last_ = sequence;
+            return true;
+        };
+        CFSGATE_TRY(journal_.read_forward(segment, first, add));
+        return {};
+    }
+
+    /// Accounts for these records by their times alone, if that is possible.
+    bool pass(Sequence first, Sequence last, std::uint32_t earliest, std::uint32_t latest) {
+        note_gap_before(first);
+        switch (lookup_.effect_of(earliest, latest)) {
+            case TimeLookup::Effect::DependsOnKind: return false;
+            case TimeLookup::Effect::Extend:
+                lookup_.add(last, latest, TimeLookup::Record::Runtime);
+                break;
+            case TimeLookup::Effect::Follow:
+                if (!postponed_after_) postponed_after_ = Sequence(first.value() - 1);
+                break;
+        }
+        last_ = last;
+        return true;
+    }
+
+    /// The time has gone back, so it matters whether one of the passed records was a change.
+    Status add_postponed() {
+        const auto after = std::exchange(postponed_after_, std::nullopt);
+        if (!after || !lookup_.has_open_match()) return {};
+        return journal_.read(*after, last_, [this](Sequence sequence, std::string_view payload) {
+            return lookup_.has_open_match() ? add_decoded(sequence, payload) : Status();
+        });
+    }
+
+    Status add_decoded(Sequence sequence, std::string_view payload) {
+        const HistoryRecord record = CFSGATE_TRY(describe_record(sequence, payload));
+        lookup_.add(sequence, record.stamp.time, kind_of_record(record));
+        return {};
+    }
+
+    void note_gap_before(Sequence next) {
+        if (last_.value() + 1 < next.value()) lookup_.add_gap(Sequence(last_.value() + 1));
+    }
+
+    const JournalReader& journal_;
+    TimeLookup& lookup_;
+    const Sequence from_;
+    Sequence last_;
+    std::optional<Sequence> postponed_after_;
+};
+
 }  // namespace
 
 Result<Sequence> find_state_at_time(const PastSource& source, const JournalReader& journal,
@@ -77,19 +156,9 @@ Result<Sequence> find_state_at_time(const PastSource& source, const JournalReade
     const bool is_empty_tree = start.sequence == Sequence() && source.from_empty;
     TimeLookup lookup(time, now, start.sequence,
                       !is_empty_tree && (uses_saves || journal_time) && start.time <= time);
-    Sequence last = uses_saves ? CFSGATE_TRY(add_saves(log, journal_start, lookup)) : journal_start;
-    CFSGATE_TRY(journal.read(journal_start, Sequence(UINT64_MAX),
-                             [&](Sequence sequence, std::string_view payload) -> Status {
-                                 if (sequence.value() != last.value() + 1)
-                                     lookup.add_gap(Sequence(last.value() + 1));
-                                 const HistoryRecord record =
-                                     CFSGATE_TRY(describe_record(sequence, payload));
-                                 lookup.add(sequence, record.stamp.time, kind_of_record(record));
-                                 last = sequence;
-                                 return {};
-                             }));
-    const Sequence final_segment = journal.segments().back().first;
-    if (last.value() + 1 < final_segment.value()) lookup.add_gap(Sequence(last.value() + 1));
+    const Sequence last =
+        uses_saves ? CFSGATE_TRY(add_saves(log, journal_start, lookup)) : journal_start;
+    CFSGATE_TRY(JournalTimes(journal, lookup, journal_start, last).add_all());
     return lookup.finish();
 }
 

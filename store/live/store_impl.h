@@ -70,6 +70,7 @@ public:
         return CFSGATE_TRY(tree_.trusted_digests())->tree_checksum();
     }
     Past& past() override { return past_; }
+    SharedIndex journal_index() const override { return journal_->index(); }
     Result<PurgeReport> purge_history(const std::string& path,
                                       const UnmergedSource& unmerged) override;
     Result<Ending> end(Ending wanted) override;

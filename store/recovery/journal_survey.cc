@@ -27,17 +27,16 @@ std::uint64_t find_stray(std::string_view bytes, std::uint64_t next) {
     return highest;
 }
 
-/// `bytes`: the whole file.
-void note_scan(SurveyedSegment& segment, const SegmentInfo& info, std::string_view bytes) {
+void note_scan(SurveyedSegment& segment, const SegmentInfo& info) {
     segment.good = true;
     segment.first = info.first.value();
     segment.next = segment.first + info.records;
     segment.damaged = info.damaged;
-    const std::string_view rest = bytes.substr(info.end);
+    const std::string_view rest = info.rest;
     segment.stray = find_stray(rest, segment.next);
     segment.torn = info.torn || segment.stray != 0;
-    const bool zeros_follow =
-        rest.size() >= kRecordHeaderBytes && all_zero(rest.substr(0, kRecordHeaderBytes));
+    const bool zeros_follow = info.end + kRecordHeaderBytes <= info.file_bytes &&
+                              all_zero(rest.substr(0, kRecordHeaderBytes));
     segment.is_short = info.cut_short();
     segment.cut = segment.is_short && !zeros_follow;
     segment.next = std::max(segment.first, std::min(segment.next, segment.place.end.value()));
@@ -48,24 +47,25 @@ Result<SurveyedSegment> survey_segment(const std::string& directory, std::uint64
     SurveyedSegment segment;
     segment.number = place.number;
     segment.place = place;
-    const std::string path = segment_path(directory, place.number);
-    auto file = read_segment(path);
-    if (!file && !is_damage(file.error())) return tl::unexpected(file.error());
-    const std::optional<Error> fault = file ? file->fault : std::optional(file.error());
-    if (fault) {
+    const auto note_fault = [&](const Error& fault) {
         segment.unreadable = true;
-        damage.push_back({segment_name(place.number), fault->detail});
-    }
-    if (!file) return segment;
-    file->bytes.resize(file->size, '\0');
-    const auto info = scan_segment_bytes(file->bytes, path, place.number, store_id, nullptr);
+        damage.push_back({segment_name(place.number), fault.detail});
+    };
+    const auto info = scan_segment(directory, place.number, store_id, nullptr);
     if (info) {
-        note_scan(segment, *info, file->bytes);
-        segment.hidden = fault && (info->torn || info->end + kRecordHeaderBytes > file->readable);
-    } else if (all_zero(file->bytes) && !fault) {
-        segment.empty = true;
+        if (info->fault) note_fault(*info->fault);
+        note_scan(segment, *info);
+        segment.hidden =
+            info->fault && (info->torn || info->end + kRecordHeaderBytes > info->readable);
+    } else if (info.error().code == Errno::InputOutput) {
+        note_fault(info.error());
+    } else if (info.error().code == Errno::Corrupt) {
+        const auto file = CFSGATE_TRY(read_sparse_file(segment_path(directory, place.number)));
+        if (file.fault) note_fault(*file.fault);
+        segment.empty = file.bytes.empty() && !file.fault;
+        if (!segment.empty) damage.push_back({segment_name(place.number), info.error().detail});
     } else {
-        damage.push_back({segment_name(place.number), info.error().detail});
+        return tl::unexpected(info.error());
     }
     return segment;
 }
@@ -179,20 +179,21 @@ Result<JournalSurvey> scan_journal(const std::string& directory, const StateFile
 
 Status read_records(const std::string& directory, std::uint64_t store_id,
                     const JournalSurvey& journal, Sequence after, Sequence upto,
-                    const RecordSink& sink) {
+                    const RecordSink& sink, SharedIndex index) {
+    const JournalReader reader(directory, store_id, {}, std::move(index));
     Sequence expected(after.value() + 1);
     for (const SurveyedSegment& segment : journal.segments) {
         if (expected > upto) break;
         if (!segment.good || segment.next <= expected.value() || segment.first > expected.value()) {
             continue;
         }
-        const auto deliver = [&](Sequence sequence, std::string_view payload) -> Status {
-            if (sequence != expected || sequence > upto || sequence >= segment.place.end) return {};
+        const auto deliver = [&](Sequence sequence, std::string_view payload) -> Result<bool> {
+            if (sequence != expected) return false;
             expected = Sequence(expected.value() + 1);
-            return sink(sequence, payload);
+            CFSGATE_TRY(sink(sequence, payload));
+            return sequence < upto;
         };
-        const auto found = CFSGATE_TRY(scan_segment(directory, segment.number, store_id, deliver));
-        if (auto fault = hidden_by_fault(segment.place, found, upto)) return tl::unexpected(*fault);
+        CFSGATE_TRY(reader.read_forward(segment.place, expected, deliver));
     }
     if (expected > upto) return {};
     return fail(Errno::NotFound, "journal record " + std::to_string(expected.value()) +

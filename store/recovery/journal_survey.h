@@ -59,7 +59,7 @@ Result<JournalSurvey> scan_journal(const std::string& directory, const StateFile
 /// missing or corrupt; InputOutput; those of the sink.
 Status read_records(const std::string& directory, std::uint64_t store_id,
                     const JournalSurvey& journal, Sequence after, Sequence upto,
-                    const RecordSink& sink);
+                    const RecordSink& sink, SharedIndex index = {});
 
 /// "record 3" or "records 3 to 5".
 std::string record_range_text(std::uint64_t first, std::uint64_t last);

@@ -21,6 +21,7 @@ struct PastSource {
     std::string directory;
     StoreIds ids;
     bool from_empty = true;
+    SharedIndex index = {};
 };
 
 struct SurveyedSnapshot {

@@ -151,7 +151,7 @@ Status check_journal(const std::string& directory, const StateFile& state,
         // Versions are missing where records are; whether they may be is asked below.
         if (segment.first.value() != expected) version = 0;
         const auto info =
-            journal.read(segment, [&](Sequence sequence, std::string_view payload) -> Status {
+            journal.scan(segment, [&](Sequence sequence, std::string_view payload) -> Status {
                 const auto made = version_made(payload);
                 const std::string where = "record " + std::to_string(sequence.value());
                 if (!made) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The journal's reader. Three times: the bytes as a segment; the bytes as a list of changes to a good
 // segment, of which only a beginning may be read; and the bytes as a recipe of a large segment, which
-// must be read from a file, where zeros are left out, as it is from memory.
+// must have the same records backwards, through the index.
 #include <algorithm>
 #include <cstdint>
 #include <string>
@@ -31,13 +31,19 @@ struct Read {
     std::vector<std::string> records;
 };
 
+const std::string& segment_directory() {
+    static const test::TempDirectory directory;
+    return directory.path();
+}
+
 Read read(std::string_view bytes) {
+    test::write_file(segment_path(segment_directory(), kNumber), std::string(bytes));
     Read read;
-    const auto info = scan_segment_bytes(bytes, "segment", kNumber, kStore,
-                                         [&](Sequence, std::string_view payload) -> Status {
-                                             read.records.emplace_back(payload);
-                                             return {};
-                                         });
+    const auto info = scan_segment(segment_directory(), kNumber, kStore,
+                                   [&](Sequence, std::string_view payload) -> Status {
+                                       read.records.emplace_back(payload);
+                                       return {};
+                                   });
     if (!info) {
         expect(info.error().code == Errno::Corrupt, "a bad segment is Corrupt");
         expect(read.records.empty(), "a bad segment has no records");
@@ -50,6 +56,9 @@ Read read(std::string_view bytes) {
     std::size_t sum = 64;
     for (const std::string& record : read.records) sum += kRecordHeaderBytes + record.size();
     expect(sum == info->end, "the records lie side by side");
+    const std::string_view rest = bytes.substr(info->end);
+    expect(info->file_bytes == bytes.size() && info->rest == (all_zero(rest) ? "" : rest),
+           "a file is judged by all its bytes");
     return read;
 }
 
@@ -142,24 +151,19 @@ std::string large_segment(std::string_view recipe) {
     return bytes;
 }
 
-void read_as_a_file(const std::string& bytes) {
-    static const test::TempDirectory directory;
-    test::write_file(segment_path(directory.path(), kNumber), bytes);
+void read_both_ways(const std::string& bytes) {
     const Read expected = read(bytes);
     std::vector<std::string> records;
-    const auto info = scan_segment(directory.path(), kNumber, kStore,
-                                   [&](Sequence, std::string_view payload) -> Status {
-                                       records.emplace_back(payload);
-                                       return {};
-                                   });
-    expect(info.has_value() == expected.good, "a file is good where its bytes are");
-    if (!info) return;
-    expect(records == expected.records, "a file has the records of its bytes");
-    const SegmentInfo& other = expected.info;
-    expect(info->records == other.records && info->end == other.end &&
-               info->last_crc == other.last_crc && info->file_bytes == other.file_bytes &&
-               info->torn == other.torn && info->damaged == other.damaged,
-           "a file is judged as its bytes are");
+    const auto add = [&](Sequence, std::string_view payload) -> Result<bool> {
+        records.emplace_back(payload);
+        return true;
+    };
+    const JournalSegment segment{.number = kNumber};
+    const auto end = JournalReader(segment_directory(), kStore, {segment})
+                         .read_backward(segment, segment.end, add);
+    expect(end.has_value() == expected.good, "a file is good in both directions or in neither");
+    std::reverse(records.begin(), records.end());
+    expect(records == expected.records, "both directions have the same records");
 }
 
 }  // namespace
@@ -167,7 +171,7 @@ void read_as_a_file(const std::string& bytes) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const std::string_view input(reinterpret_cast<const char*>(data), size);
     read(input);
-    read_as_a_file(large_segment(input));
+    read_both_ways(large_segment(input));
     static const std::string whole = good_segment();
     static const Read good = read(whole);
     expect(good.records.size() == 6 && !good.info.torn, "the good segment is read whole");

@@ -159,6 +159,7 @@ cfsgate_test(store_history_test PROGRAM store_faults
     store/changeset/interruption_test.cc
     store/changeset/restore_test.cc
     store/history/age_limit_test.cc
+    store/history/aged_journal_test.cc
     store/history/change_feed_test.cc
     store/history/edit_follower_test.cc
     store/history/edit_search_test.cc

@@ -66,7 +66,8 @@ queries::Source query_source(const ControlContext& context) {
             .last = [&context] { return context.store.journal_status().appended; },
             .stored_path =
                 [&context](const std::string& path) { return context.tree.stored_path(path); },
-            .node_name = [&context](NodeId id) { return known_node_name(context, id); }};
+            .node_name = [&context](NodeId id) { return known_node_name(context, id); },
+            .index = context.store.journal_index()};
 }
 
 Result<responses::Shown> respond(ControlContext& context, const requests::Show& request,

@@ -63,7 +63,8 @@ Result<responses::SavedState> respond(ControlContext& context, const requests::S
                                       const std::stop_token&) {
     const MutexLock lock(context.past_mutex);
     const pve::ExportFilter filter = CFSGATE_TRY(export_filter(context));
-    const auto history = CFSGATE_TRY(store::History::open(context.state_directory));
+    const auto history =
+        CFSGATE_TRY(store::History::open(context.state_directory, context.store.journal_index()));
     const store::SaveSource source = save_source(context, history);
     CFSGATE_TRY(context.store.sync(source.current));
     const auto state = CFSGATE_TRY(store::first_state_from(source, Sequence(request.from)));
@@ -83,7 +84,8 @@ Result<responses::Saves> respond(ControlContext& context, const requests::Saves&
                                  const std::stop_token&) {
     const MutexLock lock(context.past_mutex);
     const pve::ExportFilter filter = CFSGATE_TRY(export_filter(context));
-    const auto history = CFSGATE_TRY(store::History::open(context.state_directory));
+    const auto history =
+        CFSGATE_TRY(store::History::open(context.state_directory, context.store.journal_index()));
     const store::SaveSource source = save_source(context, history);
     const auto slice = CFSGATE_TRY(store::read_saves_after(source, Sequence(request.after)));
     responses::Saves response{.store = source.files.ids.store,

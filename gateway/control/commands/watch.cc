@@ -90,15 +90,16 @@ Status long_poll(const requests::Watch& request, const std::stop_token& stop, Ch
 Result<store::ChangeFeed> open_feed(const ControlContext& context,
                                     const std::optional<std::string>& since) {
     const std::string& directory = context.state_directory;
+    const store::SharedIndex index = context.store.journal_index();
     if (!since) {
         const Sequence present = CFSGATE_TRY(context.store.read())->journal();
-        return store::ChangeFeed::behind(directory, present);
+        return store::ChangeFeed::behind(directory, present, index);
     }
     if (since->find('.') != std::string::npos)
-        return store::ChangeFeed::from(directory, CFSGATE_TRY(store::parse_cursor(*since)));
-    const auto history = CFSGATE_TRY(store::History::open(directory));
+        return store::ChangeFeed::from(directory, CFSGATE_TRY(store::parse_cursor(*since)), index);
+    const auto history = CFSGATE_TRY(store::History::open(directory, index));
     const auto place = CFSGATE_TRY(store::parse_position(*since));
-    return store::ChangeFeed::behind(directory, CFSGATE_TRY(history.locate(place)));
+    return store::ChangeFeed::behind(directory, CFSGATE_TRY(history.locate(place)), index);
 }
 
 // --- Journal records ---
@@ -162,8 +163,11 @@ Result<std::shared_ptr<EditStream>> open_stream(ControlContext& context,
         if (i == 1) due.after = Sequence(*record);
         if (i > 1) due.held.emplace(*record);
     }
-    return std::make_shared<EditStream>(EditStream{
-        paths, anchor, {context.state_directory, context.store.past().ignored(), due, paths}});
+    return std::make_shared<EditStream>(
+        EditStream{paths,
+                   anchor,
+                   {context.state_directory, context.store.past().ignored(), due, paths,
+                    context.store.journal_index()}});
 }
 
 Status take_edits(ControlContext& context, const requests::FollowEdits& request, EditStream& stream,

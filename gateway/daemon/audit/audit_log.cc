@@ -179,7 +179,8 @@ Status AuditLogComponent::resume() {
     }
     must_save_ = !found || *found != position;
     saved_ = position;
-    follower_.emplace(directory_, core_.store().past().ignored(), std::move(position.due));
+    follower_.emplace(directory_, core_.store().past().ignored(), std::move(position.due),
+                      std::vector<std::string>{""}, core_.store().journal_index());
     return {};
 }
 

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/daemon/startup/config_db_keeper.h"
 
-#include <malloc.h>
-
 #include <algorithm>
 #include <ctime>
 #include <memory>
 #include <utility>
 
 #include "replication/lineage/lineage_file.h"
+#include "store/base/memory.h"
 #include "store/files/disk_space.h"
 #include "store/files/layout.h"
 #include "store/files/notices.h"
@@ -110,7 +109,7 @@ Status ConfigDbKeeper::catch_up(Purpose purpose, const store::ReadView* closed_t
     CFSGATE_TRY(store_.check_files());
     const Found found = CFSGATE_TRY(copy_.refresh());
     if (found != Found::Same) compared_.reset();
-    if (found == Found::Reloaded) ::malloc_trim(0);  // the whole database was in memory
+    if (found == Found::Reloaded) release_free_memory(log_);  // the whole database was in memory
     if (found == Found::Deleted) {
         log_->warn("config.db was deleted while the daemon is running; writing it again");
         CFSGATE_TRY(store::post_notice(
@@ -155,7 +154,7 @@ Status ConfigDbKeeper::write_changes(Purpose purpose, const store::ReadView* clo
     const std::uint64_t bytes = 2 * update.bytes() + (scrubs ? tree.usage().content_bytes : 0);
     if (scrubs || (purpose == Purpose::Stop ? !update.is_empty : update.has_configuration)) {
         had_changes_ = true;
-        const auto lineage = replication::copy_lineage(directory_, tree);
+        const auto lineage = replication::copy_lineage(directory_, tree, store_.journal_index());
         if (!lineage && purpose == Purpose::Routine && store_.journal_status().appended > position)
             return {};  // the next round has a newer view
         update.lineage = lineage.value_or("");
@@ -176,7 +175,8 @@ Status ConfigDbKeeper::rewrite(const store::ReadView& tree) {
             return sink(inode, content);
         });
     };
-    const std::string lineage = replication::copy_lineage(directory_, tree).value_or("");
+    const std::string lineage =
+        replication::copy_lineage(directory_, tree, store_.journal_index()).value_or("");
     return copy_.rewrite(tree.head(), entries, lineage, store::folder_time(std::time(nullptr)));
 }
 

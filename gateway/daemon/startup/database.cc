@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/daemon/startup/database.h"
 
-#include <malloc.h>
 #include <sys/stat.h>
 
 #include <cstdint>
@@ -12,6 +11,7 @@
 #include "gateway/daemon/startup/pending_edits.h"
 #include "replication/lineage/lineage_file.h"
 #include "store/base/files.h"
+#include "store/base/memory.h"
 #include "store/config_db/known_config_db.h"
 #include "store/files/lineage_copy.h"
 #include "store/files/notices.h"
@@ -78,8 +78,8 @@ Result<std::unique_ptr<Database>> Database::open(const StartupOptions& options,
     database->log_ = store_log;
     database->store_ = CFSGATE_TRY(open_planned_store(options, store_log));
     const Status prepared = database->prepare(options, store_log, config_db_log);
-    // An import, or the journal's last segment, was in memory whole; malloc would keep that.
-    ::malloc_trim(0);
+    // An import was in memory whole; malloc would keep that.
+    release_free_memory(store_log);
     if (prepared) return database;
     if (const Status closed = database->close([](const char*) {}); !closed) {
         store_log->error("cannot close the store: {}", closed.error().detail);

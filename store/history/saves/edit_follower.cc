@@ -32,11 +32,12 @@ void remove_marked(std::vector<T>& items, const std::vector<bool>& marks) {
 }  // namespace
 
 EditFollower::EditFollower(std::string directory, IgnoredPaths ignored, FollowPosition start,
-                           std::vector<std::string> paths)
+                           std::vector<std::string> paths, SharedIndex index)
     : directory_(std::move(directory)),
       ignored_(std::move(ignored)),
       start_(std::move(start)),
       paths_(std::move(paths)),
+      index_(std::move(index)),
       read_(start_.held.empty() ? start_.after : Sequence(start_.held.begin()->value() - 1)),
       taken_(start_.after) {}
 
@@ -73,7 +74,7 @@ Status EditFollower::read_journal(Sequence current) {
 /// it reads all of that journal at once, which passes records that are missing or corrupt.
 Status EditFollower::reopen(Sequence current, bool bridge) {
     live_.reset();
-    const History history = CFSGATE_TRY(History::open(directory_));
+    const History history = CFSGATE_TRY(History::open(directory_, index_));
     const SaveLog log = CFSGATE_TRY(SaveLog::open(history.source()));
     for (const SavesPart& part : log.parts()) {
         if (part.header.end.sequence <= read_) continue;
@@ -94,7 +95,7 @@ Status EditFollower::reopen(Sequence current, bool bridge) {
         }));
         read_ = std::max(read_, current);
     }
-    JournalTail tail(directory_, history.source().ids.store, tracker.point().sequence);
+    JournalTail tail(directory_, history.source().ids.store, tracker.point().sequence, index_);
     live_.emplace(Live{std::move(tracker), std::move(tail)});
     return {};
 }

@@ -50,7 +50,7 @@ class EditFollower {
 public:
     /// Sees only the saves at or below the normalized `paths`.
     EditFollower(std::string directory, IgnoredPaths ignored, FollowPosition start,
-                 std::vector<std::string> paths = {""});
+                 std::vector<std::string> paths = {""}, SharedIndex index = {});
 
     /// Reads a bounded part of the history up to the record `current`. `now` is in seconds since 1970.
     /// After an error, the call can be repeated.
@@ -93,6 +93,7 @@ private:
     IgnoredPaths ignored_;
     FollowPosition start_;
     std::vector<std::string> paths_;
+    SharedIndex index_;
     std::optional<Live> live_;
     Sequence read_;         ///< the saves up to this record were taken or are in `saves_`
     Sequence taken_;        ///< the newest record that was taken

@@ -137,7 +137,8 @@ Status SaveTracker::replay(Sequence upto, const Sink& sink, bool& sink_failed) {
         return fail(Errno::NotFound,
                     record_text(Sequence(point_.sequence.value() + 1)) + " cannot be read");
     };
-    const auto journal = CFSGATE_TRY(JournalReader::open(source_.directory, source_.ids.store));
+    const auto journal =
+        CFSGATE_TRY(JournalReader::open(source_.directory, source_.ids.store, source_.index));
     std::vector<Save> saves;
     CFSGATE_TRY(journal.read(point_.sequence, upto,
                              [&](Sequence sequence, std::string_view payload) -> Status {

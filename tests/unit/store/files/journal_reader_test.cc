@@ -59,7 +59,7 @@ TEST_F(JournalReaderTest, RecordsCountUpToTheOneWithWhichTheNextSegmentBegins) {
     take(journal.read(Sequence(1), Sequence(2), into(some)));
     EXPECT_EQ(some, Payloads{"two"});
     Payloads of_one;
-    EXPECT_EQ(take(journal.read(journal.segments().front(), into(of_one))).records, 4U);
+    EXPECT_EQ(take(journal.scan(journal.segments().front(), into(of_one))).records, 4U);
     EXPECT_EQ(of_one, (Payloads{"one", "two"}));
 }
 
