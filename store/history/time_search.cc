@@ -85,16 +85,19 @@ private:
     Status add_segment(const JournalSegment& segment) {
         const Sequence first = std::max(segment.first, from_);
         const auto summary = CFSGATE_TRY(summarize_segment(journal_, segment));
-        if (summary &&
-            pass(first, Sequence(segment.end.value() - 1), summary->earliest, summary->latest))
-            return {};
-        const auto add = [this](Sequence sequence, std::string_view payload) -> Result<bool> {
+        const auto pass_rest = [&](Sequence from) {
+            return summary && from < segment.end &&
+                   pass(from, Sequence(segment.end.value() - 1), summary->earliest,
+                        summary->latest);
+        };
+        if (pass_rest(first)) return {};
+        const auto add = [&](Sequence sequence, std::string_view payload) -> Result<bool> {
             const std::uint32_t time = CFSGATE_TRY(decode_record_head(payload)).time;
             if (pass(sequence, sequence, time, time)) return true;
             CFSGATE_TRY(add_postponed());
             CFSGATE_TRY(add_decoded(sequence, payload));
             last_ = sequence;
-            return true;
+            return !pass_rest(Sequence(sequence.value() + 1));
         };
         CFSGATE_TRY(journal_.read_forward(segment, first, add));
         return {};

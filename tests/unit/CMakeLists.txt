@@ -215,6 +215,7 @@ cfsgate_test(replication_test PROGRAM replication THREADS
     replication/cluster_status_test.cc
     replication/core/purge_message_test.cc
     replication/lineage/fork_finder_test.cc
+    replication/lineage/later_changes_test.cc
     replication/lineage/lineage_file_test.cc
     replication/lineage/net_effect_test.cc
     replication/local_sequencer_test.cc

@@ -90,6 +90,19 @@ TEST_F(AgedJournalTest, ASearchThatMeetsDamageReportsItAsWithoutAnIndex) {
     }
 }
 
+TEST_F(AgedJournalTest, LaterLookupsReadOnlyTheMatchingSegmentAndTheLast) {
+    age(6);
+    const Sequence first = test::take(indexed().locate(At{kStart + 150}));
+    const auto by_time = [&] {
+        EXPECT_EQ(test::take(indexed().locate(At{kStart + 250})).value(), first.value() + 100);
+    };
+    const auto by_version = [&] {
+        EXPECT_EQ(test::take(indexed().locate(Version(8))), Sequence(7));
+    };
+    EXPECT_LT(test::bytes_read_by(by_time), 2 * kSegment);
+    EXPECT_LT(test::bytes_read_by(by_version), 2 * kSegment);
+}
+
 TEST_F(AgedJournalTest, ALookupByTimeEqualsOneThatSeesEveryRecord) {
     constexpr std::uint32_t kPresent = kStart + 70;
     const auto text = [](const Result<Sequence>& found) {
