@@ -90,7 +90,7 @@ add_library(cfsgate_health STATIC
   health/host_record.cc
   health/membership_findings.cc
   health/node_findings.cc)
-target_link_libraries(cfsgate_health PUBLIC cfsgate_responses)
+target_link_libraries(cfsgate_health PUBLIC cfsgate_responses PRIVATE cfsgate_store)
 cfsgate_cold_code(cfsgate_responses cfsgate_health)
 
 # The queries about stored files and history, shared by the daemon and its clients.

@@ -86,7 +86,7 @@ OURS = {
     "gateway/api/": ["store/base/", "store/model/conf_mismatch.h", "store/files/notices.h",
                      "store/history/reports.h", "store/recovery/finding.h",
                      "replication/cluster_states.h"],
-    "gateway/health/": ["store/base/", "gateway/api/"],
+    "gateway/health/": ["store/base/", "store/history/undo_command.h", "gateway/api/"],
     "gateway/queries/": ["store/", "gateway/api/"],
     "gateway/lifecycle/": ["store/base/", "gateway/api/"],
     "gateway/membership/": ["store/", "replication/", "gateway/file_system/", "gateway/net/",

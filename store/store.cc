@@ -20,6 +20,7 @@
 #include "store/lmdb/scrub.h"
 #include "store/model/cluster_id.h"
 #include "store/model/digest.h"
+#include "store/model/origin.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
 #include "store/tree/file_text.h"
@@ -41,7 +42,7 @@ RemovalGuard::Published removals_of_takeover(const TreeReader& before, const Tre
     published.entries_before = before.usage().entries - 1;
     published.entries_after = after.usage().entries - 1;
     for (const auto& lost : report.lost) {
-        if (lost.what == "removed") published.removals.push_back({kRootInode, lost.path});
+        if (lost.what == "removed") published.removals.push_back({kRootInode, lost.path, true});
     }
     return published;
 }
@@ -107,6 +108,10 @@ public:
         return refused;
     }
 
+    void expect_removals() override {
+        for (auto& removal : published_.removals) removal.is_expected = true;
+    }
+
     const ReadView& view() const override { return *tree_; }
 
     Result<Sequence> commit() override {
@@ -139,9 +144,9 @@ private:
         if (applied.broken) store_.consider({applied.error, {}});
         for (const Change& change : applied.changes) inodes_.push_back(change.inode);
         if (applied.ok && applied.version != before) {
-            remember_removal(operation, applied.inode);
             has_configuration_ = has_configuration_ || changes_configuration(operation);
             const std::string note = annotate ? annotate(*tree_, applied) : std::string();
+            remember_removal(operation, applied.inode, note);
             last_ = store_.journal_->add(
                 encode_journal_record(applied.version, stamp, operation, note));
         } else if (applied.ok && annotate) {
@@ -158,9 +163,12 @@ private:
         }
     }
 
-    void remember_removal(const Operation& operation, InodeNumber inode) {
+    void remember_removal(const Operation& operation, InodeNumber inode, std::string_view note) {
         if (const auto* removal = std::get_if<Delete>(&operation)) {
-            published_.removals.push_back({inode, removal->path});
+            const Origin origin = decode_change_note(note).value_or(ChangeNote()).origin;
+            const bool is_planned = origin.door == Door::Command &&
+                                    origin.mark.extent == OperationMark::Extent::Operation;
+            published_.removals.push_back({inode, removal->path, is_planned});
         }
     }
 

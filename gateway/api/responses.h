@@ -100,6 +100,7 @@ struct Status {
     ControlSocket control;
     /// This node's, then those that other nodes have published; see gateway/health/findings.h.
     std::vector<Finding> findings;
+    std::vector<std::string> mail_senders;  ///< the online members that mail their problems
 
     /// Not sent. The keys that decode_status() ignored because of their type, as "tree.version".
     std::vector<std::string> malformed_fields;
@@ -120,7 +121,7 @@ struct Status {
                    other_trials, shadow, audit_log, mount, nfs, as(p9, "9p"), ipc,
                    as(metric_files, "metrics"), sequencer, as(cluster, kCluster), invite_port,
                    files, operations, certificates, locks, probe, probes_age, control,
-                   free_descriptors, as(findings, kFindings));
+                   free_descriptors, mail_senders, as(findings, kFindings));
 };
 
 /// Also writes the text fields that released clients depend on.

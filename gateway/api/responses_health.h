@@ -48,8 +48,9 @@ struct Finding {
 struct NodeHealth {
     std::string version;
     std::vector<Finding> findings;
+    bool sends_mail = false;
 
-    CFSGATE_FIELDS(version, findings);
+    CFSGATE_FIELDS(version, findings, sends_mail);
 };
 
 /// The result of a job's last run; see gateway/health/host_record.h.

@@ -57,9 +57,10 @@ struct Store {
     std::optional<std::uint64_t> capacity_bytes;
     std::optional<OldestReader> oldest_reader;
     store::JournalStatus journal;
+    bool in_memory = false;  ///< `directory` is on tmpfs or ramfs, whatever `durability` asks for
 
     CFSGATE_FIELDS(as(directory, "state"), durability, start, failure, trouble, free_bytes,
-                   capacity_bytes, oldest_reader, journal);
+                   capacity_bytes, oldest_reader, journal, in_memory);
 };
 
 struct ConfigDb {

@@ -53,6 +53,7 @@ add_library(cfsgate_daemon STATIC
   daemon/instance.cc
   daemon/lock_keeper.cc
   daemon/logging.cc
+  daemon/mass_deletions.cc
   daemon/nfs_port_lock.cc
   daemon/node.cc
   daemon/options.cc

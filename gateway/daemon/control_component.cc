@@ -114,6 +114,10 @@ Result<responses::Status> ControlComponent::collect_status(bool with_checksum) c
         status.probes_age = health::seconds_since_boot() - std::max(host.time, started_);
     for (health::Finding& finding : host.findings) finding.node = finding.reporter = status.node;
     status.findings = std::move(host.findings);
+    const responses::FindingRecord mail = health::read_record(options_.control, health::kMailJob);
+    if (mail.context == health::kMailReady &&
+        health::seconds_since_boot() - mail.time < 2 * health::kMailRenewalSeconds)
+        status.mail_senders.push_back(status.node);
     add_published_health(core_.values(), status);
     return status;
 }

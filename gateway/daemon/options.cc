@@ -351,7 +351,7 @@ Options to_options(const po::variables_map& values, const CommandLine& line) {
 }
 
 /// The keys of the configuration file: the settings, the two modes that make sense in it, and what only
-/// `cfsgate backup` and `cfsgate backup-job` read.
+/// `cfsgate backup`, `cfsgate backup-job` and `cfsgate notify` read.
 po::options_description config_keys() {
     po::options_description keys;
     add_settings(keys, default_options());
@@ -360,6 +360,7 @@ po::options_description config_keys() {
     for (const char* key : {"directory", "command", "certificate", "keep"}) {
         keys.add_options()((std::string("backup.") + key).c_str(), po::value<std::string>());
     }
+    keys.add_options()("mail-to", po::value<std::string>());
     keys.add_options()("backup.include", po::value<std::vector<std::string>>());
     return keys;
 }

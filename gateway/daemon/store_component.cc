@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/daemon/store_component.h"
 
+#include <linux/magic.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 
 #include <optional>
 #include <utility>
@@ -24,6 +26,12 @@ Result<responses::Tree> tree_part(const store::Store& store, const Options& opti
                            .checksum = {}};
 }
 
+bool is_in_memory(const std::string& directory) {
+    struct statfs found{};
+    return ::statfs(directory.c_str(), &found) == 0 &&
+           (found.f_type == TMPFS_MAGIC || found.f_type == RAMFS_MAGIC);
+}
+
 responses::Store store_part(const store::Store& store, const Options& options) {
     // An idle daemon would not notice replaced files before its next write.
     const Status files = store.check_files();
@@ -39,7 +47,8 @@ responses::Store store_part(const store::Store& store, const Options& options) {
             .free_bytes = space ? std::optional(space->available) : std::nullopt,
             .capacity_bytes = space ? std::optional(space->capacity) : std::nullopt,
             .oldest_reader = store.oldest_reader(),
-            .journal = store.journal_status()};
+            .journal = store.journal_status(),
+            .in_memory = is_in_memory(options.state_directory)};
 }
 
 /// Empty if no scheduled backup has been made.
@@ -73,6 +82,7 @@ Status StoreComponent::report(responses::Status& status) const {
     status.tree = CFSGATE_TRY(tree_part(store, options_));
     status.store = store_part(store, options_);
     database_->report(status);
+    mass_deletions_.settle(store, options_.state_directory, status.notices, log_);
     status.backup = backup_part(options_.state_directory);
     status.mass_removal = store.past().last_removal_burst();
     if (const auto view = store.read())

@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "gateway/daemon/mass_deletions.h"
 #include "gateway/daemon/options.h"
 #include "gateway/daemon/startup/database.h"
 #include "gateway/lifecycle/component.h"
@@ -32,6 +33,7 @@ private:
     const std::string node_name_;
     std::atomic<const char*>& phase_;
     const Logger log_;
+    mutable MassDeletions mass_deletions_;
 };
 
 }  // namespace cfsgate::gateway::daemon

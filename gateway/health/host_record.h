@@ -22,6 +22,11 @@
 namespace cfsgate::health {
 
 inline constexpr const char* kHostJob = "host";
+/// Its context is kMailReady while `cfsgate notify` can mail. The daemon tells the other nodes so,
+/// unless the record has missed its renewal.
+inline constexpr const char* kMailJob = "mail";
+inline constexpr const char* kMailReady = "ready";
+inline constexpr std::int64_t kMailRenewalSeconds = 180;
 
 /// Replaces the job's record. `control` is the path of the control socket.
 Status record_findings(const std::string& control, const std::string& job, Findings findings,

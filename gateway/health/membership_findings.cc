@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
 #include <cstdint>
 
 #include "gateway/health/areas.h"
@@ -8,6 +9,7 @@
 namespace cfsgate::health {
 namespace {
 
+constexpr Kind kNodeOffline = problem("node-offline", "members");
 constexpr std::uint64_t kApplyLagMsMax = 5000;
 
 /// "n2 (1 vote, since 2026-01-31 13:45:00)" for each missing node, and the QDevice if it does not vote.
@@ -66,6 +68,18 @@ void check_forced_quorum(const responses::Cluster& cluster, Report& report) {
                "now: `cfsgate cluster force-quorum --end`");
 }
 
+/// For a node that is offline.
+bool runs_only_corosync(const responses::Cluster& cluster, const std::string& name) {
+    if (!cluster.votes || !cluster.links) return false;
+    std::uint32_t explained = cluster.has_qdevice_vote() ? cluster.votes->device_votes : 0;
+    for (const responses::Node& node : cluster.nodes) explained += node.online ? node.votes : 0;
+    return cluster.votes->total > explained &&
+           std::ranges::any_of(*cluster.links, [&](const responses::Link& link) {
+               const responses::Node* const node = cluster.find_node(link.node);
+               return link.connected && node != nullptr && node->name == name;
+           });
+}
+
 /// Not without quorum, whose finding names the missing votes; and not while this node is outside the
 /// group that tells which nodes are online.
 void check_offline_nodes(const responses::Cluster& cluster, Report& report) {
@@ -81,6 +95,13 @@ void check_offline_nodes(const responses::Cluster& cluster, Report& report) {
         if (!node.online && !node.may_be_off) offline.push_back(node.name);
     }
     for (const std::string& name : offline) {
+        if (runs_only_corosync(cluster, name)) {
+            report.add(kNodeOffline, name + " is offline",
+                       "Its corosync is connected and votes, but its daemon has not joined. Run "
+                       "`cfsgate doctor` there",
+                       name);
+            continue;
+        }
         // A removal ends forced quorum, so the remaining nodes must have real quorum.
         const std::string removal =
             is_forced && offline.size() > 1
@@ -89,7 +110,7 @@ void check_offline_nodes(const responses::Cluster& cluster, Report& report) {
                       joined(offline, " ") + "`"
                 : "; if it is permanently lost, remove it: `cfsgate cluster remove " + name + "`";
         // A node that is not in sync may itself be the one that is cut off.
-        report.add(problem("node-offline", "members"), name + " is offline",
+        report.add(kNodeOffline, name + " is offline",
                    start + (cluster.is_in_sync() ? removal : ""), name);
     }
 }

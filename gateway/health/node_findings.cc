@@ -5,6 +5,7 @@
 #include "gateway/health/areas.h"
 #include "store/base/display.h"
 #include "store/base/quoting.h"
+#include "store/history/undo_command.h"
 
 namespace cfsgate::health {
 namespace {
@@ -43,6 +44,13 @@ void check_store(const responses::Status& status, Report& report) {
                    "The last change could not be stored: " + *status.store.trouble,
                    "Fix that cause; the next successful write clears this problem");
     }
+    if (status.store.in_memory) {
+        report.add(warning("store-in-memory", "disk"),
+                   status.store.directory +
+                       " is in memory (tmpfs or ramfs), so a power failure loses this node's files "
+                       "and history",
+                   "Stop the daemon, and move the directory to a disk");
+    }
     // Other findings explain a wait for quorum or for a state sync.
     if (status.sequencer.oldest_waiting_ms > kWriteWaitMsMax &&
         (!status.cluster || (status.cluster->quorate && status.cluster->is_in_sync()))) {
@@ -58,7 +66,7 @@ void check_store(const responses::Status& status, Report& report) {
     }
     if (const std::uint64_t percent = status.tree.percent_full(); percent >= kNearlyFullPercent) {
         report.add(problem("nearly-full", "store"),
-                   "The file system is " + std::to_string(percent) + "% full",
+                   "/etc/pve is " + std::to_string(percent) + "% full",
                    "Delete unneeded files, or raise --entries-max and "
                    "--tree-bytes-max on all nodes");
     }
@@ -83,8 +91,23 @@ void check_config_db(const responses::Status& status, Report& report) {
     }
 }
 
+Finding judge_mass_deletion(const responses::Notice& notice) {
+    std::string remedy = "No snapshot could be saved; `cfsgate history` shows the deletions";
+    if (notice.path && notice.location.starts_with('@')) {
+        remedy = "To restore that directory, which also reverts later changes in it: `" +
+                 store::undo_command(*notice.path, notice.location.substr(1)) + "`";
+    }
+    return make_finding(warning("mass-deletion", "notices"),
+                        notice.message + " (" + time_text(notice.time) + ")",
+                        remedy + ". If it was intended: `cfsgate acknowledge " + notice.id + "`");
+}
+
 void check_notices(const responses::Status& status, Report& report) {
     for (const responses::Notice& notice : status.notices) {
+        if (notice.kind == store::kMassDeletionNotice) {
+            report.add(judge_mass_deletion(notice));
+            continue;
+        }
         std::string summary = notice.message + " (" + time_text(notice.time) + ")";
         if (!notice.location.empty()) {
             summary += notice.location.starts_with('@')
@@ -92,8 +115,9 @@ void check_notices(const responses::Status& status, Report& report) {
                            : ". That data is in " + notice.location;
             summary += ", which contains secrets";
         }
-        const bool was_requested =
-            notice.kind == "reset-for-join" || notice.kind == "edits-adopted";
+        const bool was_requested = notice.kind == "reset-for-join" ||
+                                   notice.kind == "edits-adopted" ||
+                                   notice.kind == "state-continued";
         report.add(problem("data-set-aside", "notices").as_warning(was_requested), summary,
                    "When you have reviewed this: `cfsgate acknowledge " + notice.id + "`");
     }

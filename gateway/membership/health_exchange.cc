@@ -66,6 +66,7 @@ HealthPublisher::HealthPublisher(replication::Values& values, Source source,
 Status HealthPublisher::publish() {
     const responses::Status status = CFSGATE_TRY(source_());
     responses::NodeHealth health{status.version, {}};
+    health.sends_mail = std::ranges::count(status.mail_senders, status.node) > 0;
     const std::set<std::string> earlier = std::exchange(last_ids_, {});
     for (const responses::Finding& finding : status.findings) {
         // Every node reads trials from the tree, and has quorum when the nodes that it sees do.
@@ -95,6 +96,7 @@ void add_published_health(const replication::Values& values, responses::Status& 
         responses::NodeHealth health =
             responses::decode<responses::NodeHealth>(nlohmann::json::parse(*value, nullptr, false));
         if (!health.version.empty()) node.version = health.version;
+        if (health.sends_mail) status.mail_senders.push_back(node.name);
         for (responses::Finding& finding : health.findings) {
             finding.reporter = finding.node = node.name;
             status.findings.push_back(std::move(finding));

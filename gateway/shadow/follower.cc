@@ -211,7 +211,7 @@ Status Follower::attach() {
 Status Follower::record(const std::set<InodeNumber>& candidates) {
     const std::uint32_t now = system_wall_clock()();
     const Replay replay =
-        CFSGATE_TRY(replay_transaction(store_, database_->copy(), candidates, now));
+        CFSGATE_TRY(replay_transaction(store_, database_->copy(), candidates, now, own_removal_));
     if (replay.result == Replay::Result::Recorded) {
         tally_.add_change();
         if (observer_) observer_(replay.changes);
@@ -240,6 +240,11 @@ Status Follower::adopt(store::ConfigDb tree, const std::string& from) {
     const store::TakeoverReport report = CFSGATE_TRY(store_.take_over(takeover));
     if (observer_ && !report.changes.empty()) observer_(report.changes);
     return {};
+}
+
+void Follower::announce_removal(std::string path) {
+    const MutexLock lock(mutex_);
+    own_removal_ = std::move(path);
 }
 
 }  // namespace cfsgate::gateway::shadow

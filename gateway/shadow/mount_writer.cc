@@ -118,6 +118,7 @@ public:
         ++submitted_;
         writer_.post([this, submission = std::move(submission), done = std::move(done)]() mutable {
             Result<Outcome> outcome = perform(submission);
+            follower_.announce_removal("");
             ++completed_;
             done(std::move(outcome));
         });
@@ -184,6 +185,8 @@ private:
             inode = before->resolve(subject_of(operation)).value_or(InodeNumber());
         }
         const UniqueFd root = CFSGATE_TRY(open_checked_mount(operation));
+        if (std::holds_alternative<Delete>(operation))
+            follower_.announce_removal(subject_of(operation));
         CFSGATE_TRY(std::visit(MountCalls(root.get()), operation));
         if (const Status recorded = follower_.catch_up(); !recorded) {
             return fail(Errno::TimedOut,

@@ -119,7 +119,8 @@ Result<std::string> first_difference(const store::ReadView& view, const TreeHead
 }  // namespace
 
 Result<Replay> replay_transaction(store::Store& store, const store::PrivateCopy& after,
-                                  std::set<InodeNumber> candidates, std::uint32_t now) {
+                                  std::set<InodeNumber> candidates, std::uint32_t now,
+                                  const std::string& own_removal) {
     if (candidates.size() > kCandidatesMax) return Replay();
     candidates.insert(kRootInode);
     Rows rows = CFSGATE_TRY(read_pmxcfs_rows(after, candidates));
@@ -134,6 +135,8 @@ Result<Replay> replay_transaction(store::Store& store, const store::PrivateCopy&
     const bool sets_time = std::holds_alternative<SetMtime>(*operation);
     store::Applied applied = batch->apply(*operation, {head.writer, sets_time ? now : head.mtime});
     if (applied.broken) return fail(applied.error, "cannot store a change");
+    const auto* const removal = std::get_if<Delete>(&*operation);
+    if (removal != nullptr && removal->path == own_removal) batch->expect_removals();
 
     std::set<InodeNumber> others;
     for (const store::Change& change : applied.changes) {

@@ -25,7 +25,9 @@ struct Replay {
 
 /// `after`: the database after the transaction. `candidates`: the rows that it may have changed. The
 /// store is changed only if the result is Recorded. `now` dates operations that carry no time.
+/// `own_removal`: see Follower::announce_removal().
 Result<Replay> replay_transaction(store::Store& store, const store::PrivateCopy& after,
-                                  std::set<InodeNumber> candidates, std::uint32_t now);
+                                  std::set<InodeNumber> candidates, std::uint32_t now,
+                                  const std::string& own_removal);
 
 }  // namespace cfsgate::gateway::shadow

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Format 1 has five lines: "format 1", the kind, the time, the location and the message.
+// Format 1 has five lines: "format 1", the kind, the time, the location and the message. A mass
+// deletion has a sixth, which releases before 0.4 ignore: a slash and the path, together in base64.
 #include "store/files/notices.h"
 
 #include <unistd.h>
@@ -11,6 +12,7 @@
 #include <sstream>
 #include <string_view>
 
+#include "store/base/base64.h"
 #include "store/base/files.h"
 #include "store/base/quoting.h"
 #include "store/files/file_io.h"
@@ -39,6 +41,13 @@ Result<Notice> read_notice(const std::string& path) {
     if (!is_complete || format != kNoticeFormat) {
         return fail(Errno::Corrupt, path + ": unknown format");
     }
+    if (notice.kind != kMassDeletionNotice) return notice;
+    std::string line;
+    std::getline(in, line);
+    const std::string directory = decode_base64(line).value_or("");
+    if (!in.good() || !directory.starts_with('/'))
+        return fail(Errno::Corrupt, path + ": invalid directory");
+    notice.path = directory.substr(1);
     return notice;
 }
 
@@ -49,7 +58,8 @@ Status post_notice(const std::string& directory, const Notice& notice) {
     return replace_file(directory, name,
                         std::string(kNoticeFormat) + "\n" + notice.kind + "\n" +
                             std::to_string(notice.time) + "\n" + printable(notice.location) + "\n" +
-                            printable(notice.message) + "\n");
+                            printable(notice.message) + "\n" +
+                            (notice.path ? encode_base64("/" + *notice.path) + "\n" : ""));
 }
 
 Result<std::vector<Notice>> list_notices(const std::string& directory) {

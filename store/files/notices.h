@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,16 +14,19 @@
 
 namespace cfsgate::store {
 
+inline constexpr const char* kMassDeletionNotice = "mass-deletion";
+
 struct Notice {
     std::string id;         ///< letters, digits, '-' and '.'
     std::string kind;       ///< a stable identifier for programs, such as "state-replaced"
     std::int64_t time = 0;  ///< seconds since 1970
     /// Where the data is now: an absolute path, or "@" and a snapshot name. Empty if there is none.
     std::string location;
-    std::string message;  ///< what happened: one sentence without a final period
+    std::string message;                   ///< what happened: one sentence without a final period
+    std::optional<std::string> path = {};  ///< the directory of a mass deletion; "" is the root
 
     friend bool operator==(const Notice&, const Notice&) = default;
-    CFSGATE_FIELDS(id, kind, time, location, message);
+    CFSGATE_FIELDS(id, kind, time, location, message, if_set(path));
 };
 
 /// Durable on return; replaces a notice with the same ID. Post before moving the data, so that a

@@ -55,6 +55,7 @@ void RemovalGuard::remember(const Published& published) {
     for (const auto& removal : published.removals) {
         if (is_below_lock_directory(removal.path)) continue;
         accounted += 1;
+        if (removal.is_expected) second.expected += 1;
         widen(second.path, directory_of(removal.path));
         if (removal.inode.value() > known.value()) continue;
         second.removed += 1;
@@ -73,6 +74,8 @@ bool RemovalGuard::goes_on(const Published& published) {
     for (const auto& removal : published.removals) {
         if (is_below_lock_directory(removal.path)) continue;
         last_->removed += 1;
+        if (!removal.is_expected)
+            last_->is_unexpected = is_too_much(++unexpected_, entries_before_);
         last_->path = common_directory(last_->path, directory_of(removal.path));
         last_removal_ = published.now;
     }
@@ -82,11 +85,13 @@ bool RemovalGuard::goes_on(const Published& published) {
 bool RemovalGuard::begins(const Published& published) {
     if (published.removals.empty()) return false;
     std::uint64_t removed = 0;
+    std::uint64_t expected = 0;
     std::optional<Sequence> before;
     const Second* peak = &seconds_.front();
     std::optional<std::string> path;
     for (const Second& second : seconds_) {
         removed += second.removed;
+        expected += second.expected;
         if (!before) before = second.before;
         if (second.peak >= peak->peak) peak = &second;
         if (second.path) widen(path, *second.path);
@@ -100,6 +105,9 @@ bool RemovalGuard::begins(const Published& published) {
     burst.path = path.value_or("");
     // As late as possible: what was made in the window is in the snapshot then.
     burst.before = removed >= shrunk && before ? *before : peak->peak_before;
+    unexpected_ = burst.removed - std::min(expected, burst.removed);
+    entries_before_ = published.entries_after + shrunk;
+    burst.is_unexpected = is_too_much(unexpected_, entries_before_);
     last_ = std::move(burst);
     last_removal_ = published.now;
     active_ = true;
@@ -110,7 +118,9 @@ bool RemovalGuard::begins(const Published& published) {
 bool RemovalGuard::note(const Published& published) {
     if (limits_.entries == 0) return false;
     MutexLock lock(mutex_);
-    if (goes_on(published)) return false;
+    const RemovalBurst known = active_ ? *last_ : RemovalBurst();
+    if (goes_on(published))
+        return last_->is_unexpected != known.is_unexpected || last_->path != known.path;
     // Also where the clock was set back.
     while (!seconds_.empty() && (seconds_.front().time > published.now ||
                                  published.now - seconds_.front().time >= limits_.seconds)) {

@@ -26,6 +26,7 @@ public:
     struct Removal {
         InodeNumber inode;
         std::string path;
+        bool is_expected = false;  ///< by a state transfer, or by an operation such as a restore
     };
     /// A batch or a takeover that is published; in their order.
     struct Published {
@@ -36,7 +37,7 @@ public:
         std::uint64_t entries_after = 0;
         std::vector<Removal> removals;
     };
-    /// Whether a burst has begun, so that somebody should take care of it.
+    /// Whether a burst needs attention: it has begun, has become unexpected, or has spread.
     bool note(const Published& published) CFSGATE_EXCLUDES(mutex_);
 
     std::optional<RemovalBurst> last() const CFSGATE_EXCLUDES(mutex_);
@@ -47,6 +48,7 @@ private:
         std::uint32_t time = 0;
         Version version_before;
         std::uint64_t removed = 0;        ///< of those that had been there
+        std::uint64_t expected = 0;       ///< of all removals
         std::optional<Sequence> before;   ///< its first removal
         std::uint64_t peak = 0;           ///< most entries
         Sequence peak_before;             ///< the record before they became less
@@ -64,6 +66,9 @@ private:
     std::uint32_t last_removal_ CFSGATE_GUARDED_BY(mutex_) = 0;
     /// Locks and replaced files that have gone. Added to the tree's size, so that they do not shrink it.
     std::uint64_t ignored_ CFSGATE_GUARDED_BY(mutex_) = 0;
+    /// The last burst's unexpected removals, and the size of the tree before it.
+    std::uint64_t unexpected_ CFSGATE_GUARDED_BY(mutex_) = 0;
+    std::uint64_t entries_before_ CFSGATE_GUARDED_BY(mutex_) = 0;
     bool active_ CFSGATE_GUARDED_BY(mutex_) = false;
 };
 

@@ -56,6 +56,8 @@ struct RemovalBurst {
     std::string path;                     ///< they all lay below it; "" is the root
     Sequence before;                      ///< the last journal record before it
     std::optional<std::string> snapshot;  ///< of the tree before it; empty until it is written
+    /// It is a burst even without the removals of state transfers and of cfsgate's own operations.
+    bool is_unexpected = false;
 
     CFSGATE_FIELDS(time, removed, path, snapshot);
 };

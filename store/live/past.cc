@@ -13,6 +13,7 @@
 #include "store/base/reading.h"
 #include "store/files/file_io.h"
 #include "store/files/layout.h"
+#include "store/files/notices.h"
 #include "store/files/snapshot.h"
 #include "store/history/notes.h"
 #include "store/history/past_tree.h"
@@ -383,15 +384,29 @@ Result<std::string> PastImpl::write_guard_snapshot(const RemovalBurst& burst) {
 }
 
 void PastImpl::keep_tree_before_burst() {
-    const auto burst = guard_.last();
-    if (!burst_waiting_.exchange(false) || !burst) return;
-    const auto name = write_guard_snapshot(*burst);
-    if (name) guard_.set_snapshot(*name);
-    log_->warn("mass deletion detected: {} entries below '{}' within {} s; {}", burst->removed,
-               burst->path, options_.guard.seconds,
-               name ? "the previous state is saved as snapshot " + *name +
-                          "; to undo, run: " + undo_command(burst->path, *name)
-                    : "cannot save a snapshot of the previous state: " + name.error().detail);
+    if (!burst_waiting_.exchange(false)) return;
+    auto burst = guard_.last();
+    if (!burst) return;
+    if (!burst->snapshot) {
+        const auto name = write_guard_snapshot(*burst);
+        if (name) guard_.set_snapshot(burst->snapshot.emplace(*name));
+        log_->warn("mass deletion detected: {} entries below '{}' within {} s; {}", burst->removed,
+                   burst->path, options_.guard.seconds,
+                   name ? "the previous state is saved as snapshot " + *name +
+                              "; to undo, run: " + undo_command(burst->path, *name)
+                        : "cannot save a snapshot of the previous state: " + name.error().detail);
+    }
+    if (!burst->is_unexpected) return;
+    const Status posted =
+        post_notice(options_.directory,
+                    {.id = guard_name(burst->time),
+                     .kind = kMassDeletionNotice,
+                     .time = burst->time,
+                     .location = burst->snapshot ? "@" + *burst->snapshot : "",
+                     .message = "Mass deletion: at least " + std::to_string(burst->removed) +
+                                " entries were deleted below /etc/pve/" + burst->path,
+                     .path = burst->path});
+    if (!posted) log_->error("cannot record the mass deletion: {}", posted.error().detail);
 }
 
 }  // namespace cfsgate::store

@@ -196,9 +196,12 @@ private:
     }
 
     Status replace() {
+        // As after a revert: pmxcfs has continued from the store's last state, so nothing is lost.
+        const bool is_continued = found_.facts.config_db == store::ConfigDbChange::Advanced &&
+                                  found_.facts.has_exact_copy;
         return take_over({.tree = std::move(found_.config_db.value()),
                           .source = file_,
-                          .kind = "state-replaced",
+                          .kind = is_continued ? "state-continued" : "state-replaced",
                           .message = "The previous state was replaced by config.db"});
     }
 
