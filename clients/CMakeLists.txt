@@ -13,6 +13,8 @@ add_library(cfsgate_client_base STATIC
   host/host_names.cc
   host/https.cc
   host/openssl_objects.cc
+  host/sendmail.cc
+  host/systemd.cc
   instance/control_client.cc
   instance/known_path.cc
   instance/offline_store.cc
@@ -130,8 +132,13 @@ target_link_libraries(cfsgate_cluster_manager PUBLIC cfsgate_cluster_plans)
 add_library(cfsgate_client_parts STATIC
   diagnosis/doctor_checks.cc
   diagnosis/host_findings.cc
+  diagnosis/mail_policy.cc
+  diagnosis/mail_state.cc
   diagnosis/next_start.cc
   diagnosis/probes.cc
+  diagnosis/ssh_findings.cc
+  diagnosis/unit_command.cc
+  diagnosis/unreachable.cc
   git/outcomes.cc
   git/repository.cc
   git/update.cc
@@ -218,6 +225,7 @@ add_library(cfsgate_commands STATIC
   commands/mount.cc
   commands/nfs.cc
   commands/nfs_clients.cc
+  commands/notify.cc
   commands/recover.cc
   commands/recover_host_files.cc
   commands/repair.cc

@@ -36,6 +36,12 @@ inline constexpr Option kNfsPort{
     .initial = "2049",
     .max = 65535,
     .file_key = "nfs-port"};
+inline constexpr Option kMailTo{.name = "mail-to",
+                                .value = "ADDRESS",
+                                .help = "recipient, or off; overrides mail-to in cfsgate.conf",
+                                .initial = "root",
+                                .file_key = "mail-to"};
+inline constexpr const char* kMailOff = "off";
 
 struct Setting {
     std::vector<std::string> values;

@@ -13,8 +13,7 @@
 #include "clients/cluster/formats/configuration.h"
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/model/preflight.h"
-#include "clients/cluster/node/member_ssh.h"
-#include "clients/cluster/node/ssh_access.h"
+#include "clients/cluster/node/tree_files.h"
 #include "clients/cluster/plans/repair_configuration.h"
 #include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/options.h"
@@ -22,12 +21,13 @@
 #include "clients/commands/command_table.h"
 #include "clients/diagnosis/doctor_checks.h"
 #include "clients/diagnosis/host_findings.h"
+#include "clients/diagnosis/ssh_findings.h"
+#include "clients/diagnosis/unreachable.h"
 #include "clients/host/corosync_settings.h"
 #include "clients/host/host_names.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/status_client.h"
 #include "clients/terminal/output.h"
-#include "gateway/health/host_record.h"
 #include "store/base/base64.h"
 #include "store/base/display.h"
 #include "store/base/files.h"
@@ -69,11 +69,14 @@ public:
         look_under_mounts();
         if (status_ && status_->audit_log) add(read_back_audit_log(*status_->audit_log));
         if (status_ && status_->ipc) look_at_pve_cluster();
+        if (status_) look_at_tls_keys();
+        if (status_ && status_->service) add(check_mail(arguments_.config));
         if (is_in_cluster()) {
             add(check_node_name(name_, resolve(name_)));
             look_at_corosync();
             add(check_clock(clock()));
-            if (cluster() != nullptr && !cluster()->is_removed()) look_at_ssh(*cluster());
+            if (cluster() != nullptr && !cluster()->is_removed())
+                append(found_, check_ssh_logins(arguments_, *cluster()));
         } else {
             add(health::passed("cluster", "standalone node; cluster checks do not apply"));
         }
@@ -131,13 +134,7 @@ private:
 
     void look_at_daemon() {
         StatusAnswer answer = ask_status(arguments_);
-        if (!answer.status) {
-            const char* const remedy =
-                "If its start has failed, this shows why: `journalctl -e -u cfsgated -u "
-                "pve-cluster`";
-            return add(make_finding(health::problem("daemon-unreachable", "daemon"),
-                                    answer.error.text, answer.error.name == kSilent ? "" : remedy));
-        }
+        if (!answer.status) return add(diagnose_unreachable(arguments_.control, answer.error));
         status_ = std::move(answer.status);
         if (!status_->node.empty()) name_ = status_->node;
         add(health::passed("daemon", "running, version " + status_->version + ", mode " +
@@ -206,36 +203,14 @@ private:
         return faults_at_start(name_, interface_addresses(), text, resolve);
     }
 
-    void look_at_ssh(const responses::Cluster& members) {
-        const auto conf = parse_corosync_conf(conf_in_tree_.value_or(""));
-        auto others = conf ? members_of(*conf) : std::vector<ListedNode>();
-        std::erase_if(others, [&](const ListedNode& other) {
-            const responses::Node* const node = members.find_node(other.id);
-            return other.id == members.node_id || node == nullptr || !node->online;
-        });
-        // Proxmox VE needs SSH for migration. Elsewhere only some cluster commands do.
-        const bool is_optional = !shares_authorized_keys();
-        bool works = !others.empty();
-        for (const MemberSshCheck& check : check_member_ssh(load_member_ssh(arguments_), others)) {
-            health::Findings failures;
-            if (!check.error.empty()) {
-                works = false;
-                failures.push_back(make_finding(
-                    health::problem("ssh-failed", "SSH").as_warning(is_optional),
-                    "SSH to " + check.node + " fails: " + check.error + " (checked " +
-                        time_text(std::time(nullptr)) + ")",
-                    "To fix it, " + check.next_step + ". To check again: `cfsgate doctor`"));
-            }
-            append(found_, failures);
-            const Status saved =
-                health::record_findings(arguments_.control, "ssh-" + check.node, failures,
-                                        std::to_string(members.config_version));
-            if (saved) continue;
-            add(make_finding(health::warning("ssh-result-unsaved", "SSH"),
-                             "cannot save the result for 'cfsgate status': " + saved.error().detail,
-                             ""));
+    void look_at_tls_keys() {
+        const TreeFiles tree(arguments_.control);
+        for (const char* const name : {"/pve-ssl", "/pveproxy-ssl"}) {
+            const std::string stem = "nodes/" + name_ + name;
+            const auto certificate = tree.read(stem + ".pem");
+            if (certificate && certificate->empty()) continue;
+            add(check_tls_key(stem, certificate, tree.read(stem + ".key")));
         }
-        if (works) add(health::passed("SSH", "root can log in to all online members"));
     }
 
     /// A change carries the time of the node that made it: the only trace of others' clocks here.

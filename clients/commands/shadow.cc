@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "clients/commands/command_table.h"
-#include "clients/host/command_process.h"
+#include "clients/host/systemd.h"
 #include "clients/instance/status_client.h"
 #include "clients/terminal/output.h"
 #include "clients/terminal/status.h"
@@ -31,12 +31,14 @@ constexpr Option kShadowStore{.name = "from",
                               .initial = default_paths::kShadow};
 constexpr std::chrono::seconds kShadowUnitTimeout{60};
 
-Status control_shadow_unit(const char* verb) {
-    const int code = CFSGATE_TRY(run_program({"systemctl", "--quiet", verb, "--now", kShadowUnit},
-                                             kShadowUnitTimeout, Messages::Show));
-    if (code == 0) return {};
-    return fail(Errno::InputOutput,
-                std::string("systemctl ") + verb + " " + kShadowUnit + " failed");
+/// The health timer outlives a stopped daemon, and would report the shadow as one.
+Status disable_shadow_unit() {
+    const Systemd systemd = Systemd::local(kShadowUnitTimeout);
+    const bool was_in_use = is_shadow_enabled() || CFSGATE_TRY(systemd.is_active(kShadowUnit));
+    CFSGATE_TRY(systemd.perform("disable --now", kShadowUnit));
+    const char* const timer = "cfsgate-health.timer";
+    if (!was_in_use || !CFSGATE_TRY(systemd.is_active(timer))) return {};
+    return systemd.perform("stop", timer);
 }
 
 /// The unit does not report readiness, because pmxcfs's start would wait for that.
@@ -44,10 +46,7 @@ Status await_shadow(const std::string& control) {
     const auto deadline = std::chrono::steady_clock::now() + kShadowUnitTimeout;
     while (std::chrono::steady_clock::now() < deadline) {
         if (ask(control, requests::Sync{}).response) return {};
-        if (CFSGATE_TRY(run_program({"systemctl", "--quiet", "is-active", kShadowUnit},
-                                    kShadowUnitTimeout, Messages::Show)) != 0) {
-            break;
-        }
+        if (!CFSGATE_TRY(Systemd::local(kShadowUnitTimeout).is_active(kShadowUnit))) break;
         std::this_thread::sleep_for(std::chrono::milliseconds(200));
     }
     return fail(Errno::TimedOut,
@@ -65,9 +64,9 @@ Status enable_shadow(const Arguments& arguments) {
     if (!exists(database))
         return fail(Errno::NotFound, database + " does not exist; this host has no pmxcfs");
     const bool was_enabled = is_shadow_enabled();
-    CFSGATE_TRY(control_shadow_unit("enable"));
+    CFSGATE_TRY(Systemd::local(kShadowUnitTimeout).perform("enable --now", kShadowUnit));
     Status started = await_shadow(arguments.control);
-    if (!started && !was_enabled) CFSGATE_TRY(control_shadow_unit("disable"));
+    if (!started && !was_enabled) CFSGATE_TRY(disable_shadow_unit());
     return started;
 }
 
@@ -88,7 +87,7 @@ Status delete_shadow_store(const std::string& directory) {
 
 int run_shadow_disable(const Arguments& arguments) {
     const std::string directory = default_paths::kShadow;
-    Status done = control_shadow_unit("disable");
+    Status done = disable_shadow_unit();
     if (done && arguments.has(kPurgeShadow)) done = delete_shadow_store(directory);
     if (!done) return report({kFailed, "cannot disable shadow mode: " + done.error().detail});
     print_line("Shadow mode is disabled.");

@@ -2,12 +2,16 @@
 #include "clients/terminal/status.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstdio>
+#include <ctime>
+#include <thread>
 #include <utility>
 #include <vector>
 
 #include "clients/commands/command_table.h"
 #include "clients/diagnosis/host_findings.h"
+#include "clients/diagnosis/unreachable.h"
 #include "clients/instance/status_client.h"
 #include "clients/mirror/progress.h"
 #include "clients/terminal/cluster.h"
@@ -71,14 +75,33 @@ nlohmann::json to_json(const health::Findings& findings, bool are_problems) {
     return list;
 }
 
+/// A daemon that has just restarted holds saves until it has rejoined, which is no loss of quorum.
+StatusAnswer ask_settled_status(const Arguments& arguments) {
+    constexpr std::chrono::seconds kRejoinTime{3};
+    const auto is_rejoining = [&](const responses::Status& status) {
+        return status.cluster && (status.cluster->awaits_sync || !status.cluster->is_in_sync()) &&
+               std::time(nullptr) - status.started <= kRejoinTime.count();
+    };
+    const auto deadline = std::chrono::steady_clock::now() + kRejoinTime;
+    StatusAnswer answer = ask_status(arguments);
+    while (answer.status && is_rejoining(*answer.status) &&
+           std::chrono::steady_clock::now() < deadline) {
+        std::this_thread::sleep_for(std::chrono::milliseconds(100));
+        answer = ask_status(arguments);
+    }
+    return answer;
+}
+
 /// Fails if something is wrong, for scripts. Not with --json: there the answer says it, and a caller that
 /// has got one has got what it asked for.
 int run_status(const Arguments& arguments) {
-    StatusAnswer answer = ask_status(arguments);
+    StatusAnswer answer = arguments.json ? ask_status(arguments) : ask_settled_status(arguments);
     // A checksum can take longer than the timeout.
     if (answer.status && arguments.has(kChecksum))
         answer = ask_status(arguments.control, {.checksum = true});
-    if (!answer.status) return report(answer.error);
+    if (!answer.status)
+        return report(
+            {answer.error.code, diagnose_unreachable(arguments.control, answer.error).text()});
     const responses::Status& status = *answer.status;
     const Inquirer inquirer = arguments.json ? Inquirer::Poller : Inquirer::Person;
     const health::Findings own = find_own_problems(arguments.control, status, inquirer);

@@ -12,9 +12,12 @@
 #include <system_error>
 #include <utility>
 
+#include "clients/cli/settings.h"
+#include "clients/cluster/formats/certificates.h"
 #include "clients/cluster/formats/corosync_lint.h"
 #include "clients/cluster/formats/lists.h"
 #include "clients/host/host_names.h"
+#include "clients/host/sendmail.h"
 #include "clients/terminal/cluster.h"
 #include "clients/terminal/output.h"
 #include "store/base/config_file.h"
@@ -371,6 +374,31 @@ health::Findings list_daemon_checks(const responses::Status& status,
     });
     append(found, findings);
     return found;
+}
+
+health::Finding check_tls_key(const std::string& stem, const Result<std::string>& certificate,
+                              const Result<std::string>& key) {
+    if (!certificate || !key)
+        return health::not_checked("TLS key", (key ? certificate : key).error().detail);
+    if (is_key_of(*key, *certificate))
+        return health::passed("TLS key", stem + ".key matches its certificate");
+    return make_finding(
+        health::problem("tls-key-mismatch", "TLS key"),
+        stem + ".key is not the key of " + stem + ".pem",
+        "Install a matching pair, or restore the file that was changed; see `cfsgate history " +
+            stem + ".key`");
+}
+
+health::Finding check_mail(const std::string& config) {
+    const auto settings = configured_settings(config);
+    if (!settings) return health::not_checked("mail", settings.error().detail);
+    const std::string recipient = setting_text(*settings, kMailTo);
+    if (recipient == kMailOff) return health::passed("mail", "turned off by mail-to");
+    const auto program = find_sendmail();
+    if (!program)
+        return health::not_checked("mail", "problems are not mailed: " + program.error().detail);
+    return health::passed("mail", "sendmail is installed; to test the delivery to " + recipient +
+                                      ": cfsgate notify --test");
 }
 
 }  // namespace cfsgate::clients

@@ -96,4 +96,11 @@ health::Findings check_conf_text(std::string_view text);
 health::Findings list_daemon_checks(const responses::Status& status,
                                     const health::Findings& findings);
 
+/// `stem`: the path of both files without ".pem" and ".key".
+health::Finding check_tls_key(const std::string& stem, const Result<std::string>& certificate,
+                              const Result<std::string>& key);
+
+/// Whether problems can be mailed. `config`: see Arguments.
+health::Finding check_mail(const std::string& config);
+
 }  // namespace cfsgate::clients

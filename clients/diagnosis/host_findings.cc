@@ -2,8 +2,6 @@
 #include "clients/diagnosis/host_findings.h"
 
 #include <algorithm>
-#include <chrono>
-#include <cstdint>
 #include <cstdio>
 #include <filesystem>
 #include <system_error>
@@ -14,14 +12,15 @@
 #include "clients/cluster/node/lock.h"
 #include "clients/diagnosis/doctor_checks.h"
 #include "clients/diagnosis/probes.h"
+#include "clients/diagnosis/ssh_findings.h"
 #include "clients/git/outcomes.h"
 #include "clients/host/corosync_settings.h"
+#include "clients/host/systemd.h"
 #include "clients/mirror/progress.h"
 #include "gateway/health/host_record.h"
 #include "store/base/default_paths.h"
 #include "store/base/files.h"
 #include "store/base/last_backup.h"
-#include "store/base/process.h"
 #include "store/base/quoting.h"
 #include "store/model/limits.h"
 
@@ -31,7 +30,12 @@ namespace {
 constexpr health::Kind kMirrorBehind = health::problem("mirror-behind", "mirror");
 constexpr health::Kind kOperationUnfinished = health::problem("operation-unfinished", "operation");
 
-constexpr std::chrono::seconds kSystemctlTimeout{5};
+health::Finding unit_unchecked(const std::string& unit, const Error& error) {
+    return make_finding(
+        health::warning("unit-unchecked", health::kServiceCheck),
+        unit + " was not checked: " + error.detail,
+        "Check that systemd responds: `systemctl status " + shell_quote(unit) + "`");
+}
 
 void check_operation_log(const std::string& path, health::Report& report) {
     const auto text = read_small_file(path, limits::kFileBytesMax);
@@ -82,25 +86,22 @@ std::vector<std::string> check_mount_units(const responses::Status& status,
              "/etc/systemd/system/" + *status.service + ".service.wants", none_enabled)) {
         if (link.path().extension() != ".mount") continue;
         const std::string unit = link.path().filename();
-        const auto shown = read_program(
-            {"systemctl", "show", "--property=ActiveState,Job,Type,What,Where", "--", unit},
-            kSystemctlTimeout);
-        // Without an answer from systemd, nothing is known against the unit.
-        const std::string state = shown ? "\n" + shown->output : "";
-        const auto has = [&](const char* line) { return state.find(line) != std::string::npos; };
-        if (has("\nJob=\n") && has("\nActiveState=active\n") && has("\nWhere=") &&
-            status.nfs.stale_mounts.empty()) {
-            const std::string rest = state.substr(state.find('=', state.find("\nWhere=")) + 1);
-            active.push_back(rest.substr(0, rest.find('\n')));
-        }
-        if (!has("\nJob=\n") || !(has("\nActiveState=inactive\n") || has("\nActiveState=failed\n")))
+        const auto answer = Systemd::local().show(unit, "ActiveState,Job,Type,What,Where");
+        if (!answer) {
+            report.add(unit_unchecked(unit, answer.error()));
             continue;
-        const bool is_export_off = (has("\nType=nfs\n") && !status.nfs.enabled) ||
-                                   (has("\nType=9p\n") && !status.p9.enabled);
+        }
+        const Systemd::Unit& shown = *answer;
+        if (!shown["Job"].empty()) continue;
+        const std::string state = shown["ActiveState"];
+        if (state == "active" && status.nfs.stale_mounts.empty()) active.push_back(shown["Where"]);
+        if (state != "inactive" && state != "failed") continue;
+        const bool is_export_off = (shown["Type"] == "nfs" && !status.nfs.enabled) ||
+                                   (shown["Type"] == "9p" && !status.p9.enabled);
         std::string remedy = "To mount it, run: `systemctl start ";
         if (is_export_off) {
             remedy = "Its export is off. To disable it, run: `systemctl disable ";
-        } else if (has("\nWhat=127.0.0.1:") && !serves_loopback(status.nfs)) {
+        } else if (shown["What"].starts_with("127.0.0.1:") && !serves_loopback(status.nfs)) {
             remedy = "Make the export available on 127.0.0.1 first; check nfs-listen. " + remedy;
         }
         report.add(health::warning("mount-unit-stopped", "exports"),
@@ -119,8 +120,9 @@ void check_mirror_units(const std::vector<mirror::MirrorStatus>& known, health::
         if (!unit.starts_with(kPrefix)) continue;
         const std::string name = unit.substr(kPrefix.size());
         if (std::ranges::count(known, name, &mirror::MirrorStatus::name) > 0) continue;
-        const auto failed = read_program({"systemctl", "is-failed", "--", unit}, kSystemctlTimeout);
-        if (!failed || failed->code != 0) continue;
+        const auto shown = Systemd::local().show(unit, "ActiveState");
+        if (!shown) report.add(unit_unchecked(unit, shown.error()));
+        if (!shown || (*shown)["ActiveState"] != "failed") continue;
         report.add(kMirrorBehind, "The mirror " + name + " has failed to start",
                    "Find the cause with `journalctl -u " + unit + "`, then run: `systemctl start " +
                        unit + "`");
@@ -137,19 +139,6 @@ void check_backup_job(const responses::Status& status, health::Report& report) {
                "To repeat it and see the cause, run: `cfsgate backup-job`; if this node needs no "
                "such backups, delete " +
                    marker);
-}
-
-/// `doctor` records them, so that `status` does not wait for SSH.
-void add_ssh_failures(const std::string& control, const responses::Status& status,
-                      health::Report& report) {
-    constexpr std::int64_t kAgeSecondsMax = 86'400;
-    for (const responses::Node& node : status.nodes()) {
-        const responses::FindingRecord last = health::read_record(control, "ssh-" + node.name);
-        const bool is_current = node.online &&
-                                last.context == std::to_string(status.cluster->config_version) &&
-                                health::seconds_since_boot() - last.time <= kAgeSecondsMax;
-        if (is_current || last.context.empty()) report.add(last.findings);
-    }
 }
 
 /// The corosync package starts corosync with a sample file on hosts that belong to no cluster.
@@ -196,7 +185,8 @@ health::Findings find_own_problems(const std::string& control, const responses::
         check_operation_logs(status.store.directory, report);
         check_backup_job(status, report);
     }
-    add_ssh_failures(control, status, report);
+    report.add(recorded_ssh_failures(control, status));
+    report.add(health::read_record(control, health::kMailJob).findings);
     const std::vector<mirror::MirrorStatus> mirrors = mirror::read_mirror_statuses(control);
     for (const mirror::MirrorStatus& mirror : mirrors) {
         if (mirror.is_behind) report.add(judge_mirror(mirror));

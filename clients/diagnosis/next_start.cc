@@ -10,12 +10,14 @@
 #include <filesystem>
 #include <functional>
 #include <future>
-#include <iomanip>
 #include <sstream>
 #include <system_error>
 #include <vector>
 
+#include "clients/cli/settings.h"
+#include "clients/cluster/formats/reload_rules.h"
 #include "clients/cluster/node/host_operations.h"
+#include "clients/diagnosis/unit_command.h"
 #include "clients/host/corosync_settings.h"
 #include "gateway/health/host_record.h"
 #include "store/base/default_paths.h"
@@ -23,6 +25,7 @@
 #include "store/base/files.h"
 #include "store/base/process.h"
 #include "store/base/text.h"
+#include "store/model/limits.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -30,55 +33,39 @@ namespace {
 constexpr std::chrono::seconds kStartCheckTimeout{20};
 constexpr int kPollerCheckSecondsMax = 10;
 constexpr int kTimerCheckSecondsMax = 240;
-/// The error of a check that has no result. Any other error is a reason why a start would fail.
-constexpr Errno kNoVerdict = Errno::TimedOut;
 
-/// The text between the first `start` and the next `end`. Empty without `start`.
-std::string text_between(std::string_view text, std::string_view start, std::string_view end) {
-    if (text.find(start) == std::string_view::npos) return "";
-    text.remove_prefix(text.find(start) + start.size());
-    return std::string(text.substr(0, text.find(end)));
+/// The value of an option, which may be attached to it. Empty if it is not given.
+std::string option_value(const std::vector<std::string>& words, const std::string& option) {
+    const std::string attached = option.starts_with("--") ? option + "=" : option;
+    for (std::size_t i = 1; i < words.size(); ++i) {
+        if (words[i] == option && i + 1 < words.size()) return words[i + 1];
+        if (words[i].starts_with(attached)) return words[i].substr(attached.size());
+    }
+    return "";
 }
 
-/// The words to which systemd expands `$NAME`, from the output of `systemctl show`.
-std::vector<std::string> expand_variable(const std::string& shown, std::string_view name) {
-    std::string lines;
-    std::istringstream assigned(text_between(shown, "\nEnvironment=", "\n"));
-    for (std::string one; assigned >> std::quoted(one);) lines += one + "\n";
-    for (const std::string_view line : split_lines(shown))
-        lines += read_small_file(text_between(line, "EnvironmentFiles=", " (")).value_or("") + "\n";
-    std::vector<std::string_view> words;
-    for (std::string_view line : split_lines(lines)) {
-        if (trim(take_until(line, '=')) == name) words = split_words(line, " \t\r\n\"'\\");
+/// `--check-start` sees the kernel's host name, but the next boot sets the one in /etc/hostname.
+Status test_name_at_boot(const responses::Status& status, const std::vector<std::string>& words) {
+    if (!status.cluster && !status.has_corosync_conf && status.own_guests == 0) return {};
+    const auto text = read_small_file("/etc/hostname");
+    if (!text && text.error().code == Errno::NotFound) return {};
+    if (!text) return fail(kNoVerdict, text.error().detail);
+    std::string name;
+    for (std::string_view line : split_lines(*text)) {
+        line = trim(line);
+        if (name.empty() && !line.starts_with('#')) name = take_until(line, '.');
     }
-    return {words.begin(), words.end()};
-}
-
-/// The words of a service's ExecStart=. systemctl prints no quotes, so an argument with a space is
-/// split. They must run `program` itself: a wrapper could ignore the option that asks only for a check.
-Result<std::vector<std::string>> read_start_command(const std::string& name, const char* program) {
-    const auto answer = checked_output(
-        "systemctl", read_program({"systemctl", "show",
-                                   "-pLoadState,ExecStart,Environment,EnvironmentFiles", name},
-                                  kStartCheckTimeout));
-    if (!answer) return fail(kNoVerdict, "cannot query systemd: " + answer.error().detail);
-    const std::string shown = "\n" + *answer;
-    if (const std::string state = text_between(shown, "\nLoadState=", "\n"); state != "loaded")
-        return fail(Errno::NotFound, "systemd cannot load " + name + ".service (" + state + ")");
-    const std::string path = text_between(shown, "\nExecStart={ path=", " ; ");
-    if (path.starts_with('/') && ::access(path.c_str(), X_OK) != 0) return fail_posix(errno, path);
-    const std::string command = text_between(shown, " ; argv[]=", " ; ignore_errors=");
-    std::error_code unknown;
-    if (!command.starts_with(path) || command.find("${") != std::string::npos ||
-        std::filesystem::canonical(path, unknown).filename() != program)
-        return fail(kNoVerdict, "ExecStart= of " + name + ".service has a wrapper or ${...}");
-    std::vector<std::string> words;
-    for (const std::string_view word : split_words(command)) {
-        const auto parts = word.starts_with('$') ? expand_variable(shown, word.substr(1))
-                                                 : std::vector{std::string(word)};
-        words.insert(words.end(), parts.begin(), parts.end());
-    }
-    return words;
+    const auto* const listed =
+        status.cluster ? status.cluster->find_node(status.cluster->node_id) : nullptr;
+    if (name.empty() || name == status.node || (listed != nullptr && name == listed->name))
+        return {};
+    if (!option_value(words, "--node-name").empty()) return {};
+    const Settings settings = CFSGATE_TRY(configured_settings(option_value(words, "--config")));
+    if (settings.contains("node-name") && !settings.at("node-name").values.back().empty())
+        return {};
+    return fail(Errno::Invalid, "/etc/hostname sets the name '" + name +
+                                    "' at the next boot, but /etc/pve knows this node as " +
+                                    status.node);
 }
 
 /// Runs `command`. If that is empty, runs the installed program with the running daemon's arguments.
@@ -97,10 +84,13 @@ Status test_daemon_start(const responses::Status& status, const std::vector<std:
     words.insert(words.begin() + 1, "--check-start");
     const auto done =
         CFSGATE_TRY(read_program(words, kStartCheckTimeout, {}, {.program = program}));
-    const std::string unusable = text_between(done.output, "\nunusable: ", "\n");
-    if (!unusable.empty()) return fail(Errno::Invalid, unusable);
+    for (std::string_view printed : split_lines(done.output)) {
+        if (take_until(printed, ' ') == "unusable:")
+            return fail(Errno::Invalid, std::string(trim(printed)));
+    }
     // A shadow also lists the obstacles to replacing pmxcfs. Only code 1 concerns its own start.
-    if (done.code == 0 || (status.shadow && done.code != 1)) return {};
+    if (done.code == 0 || (status.shadow && done.code != 1))
+        return test_name_at_boot(status, words);
     const std::string text = done.errors.substr(0, done.errors.find_last_not_of('\n') + 1);
     return fail(Errno::Invalid, text.empty() ? "exit code " + std::to_string(done.code)
                                              : text.substr(text.rfind('\n') + 1));
@@ -118,15 +108,31 @@ Status test_corosync_start(std::vector<std::string> words) {
     };
     const auto rejection =
         CFSGATE_TRY(corosync_rejection(std::async(std::launch::async, test).get()));
-    return rejection.empty() ? Status() : fail(Errno::Invalid, rejection);
+    if (!rejection.empty()) return fail(Errno::Invalid, rejection);
+    // The test exits before votequorum reads its settings.
+    const std::string path = option_value(words, "-c");
+    const std::string text = CFSGATE_TRY(
+        read_small_file(path.empty() ? default_paths::kCorosyncConf : path, limits::kFileBytesMax));
+    const auto reasons = impossible_changes(text, text);
+    return reasons.empty() ? Status() : fail(Errno::Invalid, joined(reasons, "; "));
 }
 
 /// Calls `test` with the command of the unit. If that is unknown, `test` gets no words, and can still
 /// find a fault in the configuration. An empty `unit` stands for a program that was started by hand.
-Status test_start(const std::string& unit, const char* program,
+/// Adds a warning to `found` if the unit is disabled.
+Status test_start(const std::string& unit, const char* program, health::Findings& found,
                   const std::function<Status(const std::vector<std::string>&)>& test) {
     if (unit.empty()) return test({});
-    const auto command = read_start_command(unit, program);
+    const auto shown = Systemd::local(kStartCheckTimeout)
+                           .show(unit, std::string("UnitFileState,") + kCommandProperties);
+    if (shown && (*shown)["UnitFileState"] == "disabled") {
+        found.push_back(make_finding(
+            health::warning("unit-disabled", health::kServiceCheck),
+            unit + ".service is disabled, so it starts at boot only if another unit needs it",
+            "To enable it: `systemctl enable " + unit + "`"));
+    }
+    const auto command =
+        shown ? read_start_command(*shown, program) : fail(kNoVerdict, shown.error().detail);
     if (command) return test(*command);
     if (command.error().code == kNoVerdict) CFSGATE_TRY(test({}));
     return tl::unexpected(command.error());
@@ -180,15 +186,21 @@ health::Findings check_next_start(const std::string& control, const responses::S
     const auto add = [&](const char* program, const Status& tested) {
         if (!tested) found.push_back(describe_start_failure(program, tested.error()));
     };
-    add("The daemon", test_start(status.service.value_or(""), "cfsgated",
+    add("The daemon", test_start(status.service.value_or(""), "cfsgated", found,
                                  std::bind_front(test_daemon_start, std::cref(status))));
     if (has_corosync)
         add("corosync",
-            test_start(status.service ? "corosync" : "", "corosync", test_corosync_start));
+            test_start(status.service ? "corosync" : "", "corosync", found, test_corosync_start));
     // Without the record, the check is only repeated sooner.
     [[maybe_unused]] const Status saved = health::record_findings(control, "start", found, inputs);
     if (!found.empty()) return found;
-    return {health::passed(health::kServiceCheck, "the next start passes its checks")};
+    found = {health::passed(health::kServiceCheck, "the next start passes its checks")};
+    if (status.shadow || (status.cluster && !has_corosync)) {
+        found.push_back(health::not_checked(health::kServiceCheck,
+                                            status.shadow ? "the next start of pmxcfs and corosync"
+                                                          : "the next start of corosync"));
+    }
+    return found;
 }
 
 }  // namespace cfsgate::clients

@@ -55,6 +55,18 @@ Status use_mount(const std::string& point, const responses::Mount* own) {
     return {};
 }
 
+constexpr const char* kPmxcfsReadOnly =
+    "pmxcfs has no quorum, so /etc/pve is read-only on this node";
+
+/// Proxmox VE also takes the quorum from the mode of this link. `.members` lacks it if corosync has
+/// not run since pmxcfs started.
+Status use_pmxcfs(const std::string& point) {
+    CFSGATE_TRY(use_mount(point, nullptr));
+    struct stat link{};
+    if (::lstat((point + "/local").c_str(), &link) != 0) return fail_posix(errno, "lstat");
+    return (link.st_mode & S_IWUSR) != 0 ? Status() : fail(Errno::NoAccess, kPmxcfsReadOnly);
+}
+
 Status use_directory(const std::string& path, std::uint64_t bytes) {
     struct statvfs space{};
     if (::statvfs(path.c_str(), &space) != 0) return fail_posix(errno, path);
@@ -186,8 +198,15 @@ health::Findings probe_service(const std::string& control, const responses::Stat
                            "again: " +
                                health::how_to_restart(status.service)));
     };
-    // In shadow mode, the mount belongs to pmxcfs.
-    if (!status.shadow) start_mount(status.mount.point, &status.mount);
+    if (status.shadow) {
+        start([&] { return use_pmxcfs(status.mount.point); },
+              make_finding(health::problem("pmxcfs-unavailable", health::kServiceCheck),
+                           "pmxcfs does not serve " + status.mount.point,
+                           "Find the cause with `journalctl -u pve-cluster`, then run: `systemctl "
+                           "restart pve-cluster`"));
+    } else {
+        start_mount(status.mount.point, &status.mount);
+    }
     for (const std::string& point : export_mounts) start_mount(point, nullptr);
     if (status.ipc) {
         start([&] { return use_ipc(*status.ipc); },
@@ -210,6 +229,12 @@ health::Findings probe_service(const std::string& control, const responses::Stat
         const Status passed = child.finish(deadline);
         if (passed) continue;
         finding.summary += ": " + passed.error().detail;
+        if (passed.error().detail == kPmxcfsReadOnly) {
+            finding = make_finding(health::problem("pmxcfs-no-quorum", health::kServiceCheck),
+                                   kPmxcfsReadOnly,
+                                   "Start corosync or the missing nodes, or repair the network; "
+                                   "`pvecm status` shows the votes");
+        }
         found.push_back(std::move(finding));
     }
     return found;

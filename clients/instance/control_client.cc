@@ -116,12 +116,9 @@ Answer ask_encoded(const std::string& control, const json& request, std::chrono:
     const auto socket = connect_socket(control, timeout);
     if (!socket && socket.error().code == Errno::TryAgain) return {{}, silent_daemon()};
     if (!socket) {
-        return failed(kNotReachable, "cannot connect to the daemon: " + socket.error().detail +
-                                         "; run this as root, and check that the service is "
-                                         "running: cfsgated or cfsgate-shadow" +
-                                         (socket.error().code == Errno::NotFound
-                                              ? ". If it is, restart it to recreate the socket"
-                                              : ""));
+        return failed(kNotReachable,
+                      "cannot connect to the daemon: " + socket.error().detail +
+                          (::geteuid() != 0 ? "; run this as root" : "; check that it is running"));
     }
     auto answer = converse(*socket, request);
     if (!answer && answer.error().code == Errno::TryAgain) return {{}, silent_daemon()};

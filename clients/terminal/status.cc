@@ -39,13 +39,15 @@ std::string doors_fact(const responses::Status& status) {
     return status.ipc ? text + ", IPC " + status.ipc->service : text;
 }
 
-std::string acknowledgement_fact(const responses::Cluster& cluster) {
+std::string acknowledgement_fact(const responses::Cluster& cluster, bool in_memory) {
     if (!cluster.is_in_sync()) return "not possible until this node is in sync";
-    if (cluster.ack_limit == replication::AckLimit::None) return "durable on a majority";
+    if (cluster.ack_limit == replication::AckLimit::None)
+        return in_memory ? "confirmed by a majority" : "durable on a majority";
     return "not confirmed by a majority: " + health::ack_limit_text(cluster.ack_limit);
 }
 
-std::vector<TableRow> cluster_rows(const responses::Cluster& cluster, const std::string& version) {
+std::vector<TableRow> cluster_rows(const responses::Cluster& cluster, const std::string& version,
+                                   bool in_memory) {
     std::vector<TableRow> rows;
     rows.push_back({"Cluster " + (cluster.name.empty() ? "(not known yet)" : cluster.name),
                     cluster_fact(cluster)});
@@ -57,7 +59,7 @@ std::vector<TableRow> cluster_rows(const responses::Cluster& cluster, const std:
              (node.online ? "online" : absence) + (differs ? ", version " + *node.version : "")});
     }
     if (cluster.ack_limit != replication::AckLimit::Unknown && cluster.quorate)
-        rows.push_back({"Saves", acknowledgement_fact(cluster)});
+        rows.push_back({"Saves", acknowledgement_fact(cluster, in_memory)});
     return rows;
 }
 
@@ -108,14 +110,17 @@ std::vector<std::string> status_lines(const responses::Status& status,
     }
     lines.emplace_back();
     std::vector<TableRow> rows;
-    if (status.cluster) rows = cluster_rows(*status.cluster, status.version);
+    if (status.cluster)
+        rows = cluster_rows(*status.cluster, status.version, status.store.in_memory);
     const responses::Tree& tree = status.tree;
     rows.push_back({"Files", "version " + std::to_string(tree.version) + ", " +
                                  std::to_string(tree.entries) + " entries, " +
                                  bytes_text(tree.bytes) + "; " +
                                  std::to_string(tree.percent_full()) + "% full"});
-    rows.push_back({"Store", status.store.directory + ", " +
-                                 std::string(identifier(status.store.durability))});
+    rows.push_back(
+        {"Store", status.store.directory + ", " +
+                      std::string(status.store.in_memory ? "in memory"
+                                                         : identifier(status.store.durability))});
     if (const auto& history = status.history; history && history->oldest) {
         rows.push_back({"History", "since " + time_text(*history->oldest) + ", minimum " +
                                        counted(history->configured_days(), "day") +

@@ -102,10 +102,15 @@ std::string ssh_key_fingerprint(const std::string& key) {
     return "SHA256:" + text.substr(0, text.find('='));
 }
 
+bool is_ssh_unreachable(std::string_view error) {
+    const auto has = [&](const char* text) { return error.find(text) != std::string_view::npos; };
+    return has("Connection refused") || has("timed out") || has("No route") || has("unreachable");
+}
+
 std::string ssh_remedy(const std::string& host, std::string_view error) {
     const auto has = [&](const char* text) { return error.find(text) != std::string_view::npos; };
     if (has("Could not resolve")) return "add " + host + " to /etc/hosts here";
-    if (has("Connection refused") || has("timed out") || has("No route") || has("unreachable"))
+    if (is_ssh_unreachable(error))
         return "check that " + host + " is up and that its sshd is reachable";
     const std::string copy = "run 'ssh-copy-id root@" + host + "' here, or, if " + host +
                              " does not accept root's password, append this host's public key to "

@@ -14,6 +14,8 @@ namespace cfsgate::clients {
 
 /// What lets root log in to `host`, after ssh has failed with `error`. ssh does not translate it.
 std::string ssh_remedy(const std::string& host, std::string_view error);
+/// Whether the error shows that no sshd was reached, so that keys are not the cause.
+bool is_ssh_unreachable(std::string_view error);
 
 struct SshKeyEntry {
     std::string type;  ///< such as "ssh-ed25519"

@@ -33,11 +33,10 @@ Phrase phrase(const RestartProxmoxServices&) { return "restart the Proxmox VE se
 Phrase phrase(const RestartHaServices&) { return "restart the running HA services"; }
 
 Phrase phrase(const WriteHostFile& write) {
-    return write.path == kApiReloadMarker ? "note that pveproxy needs a reload"
-                                          : "write " + write.path;
+    return write.path == kApiReloadMarker ? "schedule a reload of pveproxy" : "write " + write.path;
 }
 Phrase phrase(const RemoveFile& remove) {
-    return remove.path == kApiReloadMarker ? "note that pveproxy has been reloaded"
+    return remove.path == kApiReloadMarker ? "mark the reload of pveproxy as done"
                                            : "delete " + remove.path;
 }
 Phrase phrase(const SetHostName& set) { return "set the host name to " + set.name; }

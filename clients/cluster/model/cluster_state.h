@@ -65,6 +65,7 @@ struct LocalHost {
     std::string name;
     std::vector<std::string> addresses;       ///< of its name, except loopback addresses
     std::string unit;                         ///< the systemd unit of the daemon; empty: none
+    std::string unit_error = {};              ///< set if systemd has not answered
     bool has_corosync = false;                ///< the package is installed
     bool has_key = false;                     ///< /etc/corosync/authkey exists
     std::optional<std::string> file;          ///< its own corosync.conf

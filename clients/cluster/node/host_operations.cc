@@ -37,26 +37,29 @@ protected:
         CFSGATE_TRY(host_.write(path, content, mode));
         return {};
     }
-    std::string unit_of(Service service) const {
-        return service == Service::Daemon ? host_.daemon_unit() : service_name(service);
+    Result<std::string> unit_of(Service service) const {
+        if (service != Service::Daemon) return std::string(service_name(service));
+        const std::string unit = CFSGATE_TRY(host_.systemd().daemon_unit());
+        // Proxmox VE's services start this one even if it is disabled.
+        return unit.empty() ? "pve-cluster" : unit;
     }
-    Result<bool> is_active(const std::string& unit) const {
-        return CFSGATE_TRY(host_.run({"systemctl", "--quiet", "is-active", unit})).code == 0;
+    Product control(const char* verb, const std::string& unit) const {
+        CFSGATE_TRY(host_.systemd().perform(verb, unit));
+        return {};
     }
     Product for_active(const char* verb, std::initializer_list<const char*> units) const {
         for (const char* const unit : units) {
-            if (CFSGATE_TRY(is_active(unit))) CFSGATE_TRY(call({"systemctl", verb, unit}));
+            if (CFSGATE_TRY(host_.systemd().is_active(unit))) CFSGATE_TRY(control(verb, unit));
         }
         return {};
     }
     Product launch(const char* verb, Service service) const {
-        const std::string unit = unit_of(service);
-        if (service != Service::QDevice) return call({"systemctl", verb, unit});
-        // After repeated exits, systemd's start limit would keep it down. The exit code only says
-        // whether the unit was loaded.
-        CFSGATE_TRY(host_.run({"systemctl", "reset-failed", unit}));
-        CFSGATE_TRY(call({"systemctl", verb, unit}));
-        return call({"systemctl", "enable", unit});
+        const std::string unit = CFSGATE_TRY(unit_of(service));
+        if (service != Service::QDevice) return control(verb, unit);
+        // After repeated exits, systemd's start limit would keep it down.
+        CFSGATE_TRY(host_.systemd().reset_failed(unit));
+        CFSGATE_TRY(control(verb, unit));
+        return control("enable", unit);
     }
     /// Temporary files get names that DiscardPreviousKey recognizes.
     Product replace_key(const std::string& path, const std::string& key) const {
@@ -88,15 +91,15 @@ public:
         return launch("restart", again.service);
     }
     Product operator()(const StopService& stop) const {
-        const std::string unit = unit_of(stop.service);
-        const Product stopped = call({"systemctl", "stop", unit});
-        // corosync exits with an error when its node is expelled, and the unit would stay failed.
-        if (stop.service == Service::Corosync)
-            CFSGATE_TRY(host_.run({"systemctl", "reset-failed", unit}));
+        const std::string unit = CFSGATE_TRY(unit_of(stop.service));
+        const Product stopped = control("stop", unit);
+        // They exit with an error when corosync.conf drops them, and their units would stay failed.
+        if (stop.service == Service::Corosync || stop.service == Service::QDevice)
+            CFSGATE_TRY(host_.systemd().reset_failed(unit));
         if (stop.service != Service::QDevice) return stopped;
         // A node without the package has nothing to stop.
-        if (!stopped && CFSGATE_TRY(is_active(unit))) return stopped;
-        return stopped ? call({"systemctl", "disable", unit}) : Product();
+        if (!stopped && CFSGATE_TRY(host_.systemd().is_active(unit))) return stopped;
+        return stopped ? control("disable", unit) : Product();
     }
     Product operator()(const ReloadProxmoxApi&) const {
         return for_active("reload-or-restart", {"pvedaemon", "pveproxy"});

@@ -12,6 +12,7 @@
 #include "clients/cluster/model/cluster_state.h"
 #include "clients/cluster/model/operations.h"
 #include "clients/host/command_process.h"
+#include "clients/host/systemd.h"
 #include "store/base/result.h"
 
 namespace cfsgate::clients {
@@ -27,8 +28,7 @@ public:
     virtual Result<std::string> read(const std::string& path) = 0;
     /// Replaces the file atomically and durably, and creates its directory.
     virtual Status write(const std::string& path, std::string_view content, mode_t mode) = 0;
-    /// The systemd unit of the cluster file system's daemon.
-    virtual std::string daemon_unit() = 0;
+    virtual Systemd& systemd() = 0;
 };
 
 /// Errors: also NotSupported, for an operation that needs the local daemon.

@@ -101,8 +101,9 @@ std::vector<MemberSshCheck> check_member_ssh(const SshClient& ssh,
         result.error = ssh_failure(is_proxmox ? ssh.probe_like_proxmox(member, kLoginTestTimeout)
                                               : ssh.probe(member, kLoginTestTimeout));
         if (result.error.empty()) return result;
-        result.next_step = is_proxmox ? "run 'pvecm updatecerts' here and on " + member.name
-                                      : ssh_remedy(member.name, result.error);
+        result.next_step = is_proxmox && !is_ssh_unreachable(result.error)
+                               ? "run 'pvecm updatecerts' here and on " + member.name
+                               : ssh_remedy(member.name, result.error);
         return result;
     };
     std::vector<std::future<MemberSshCheck>> running;

@@ -50,8 +50,6 @@ constexpr const char* kVersionScript =
     "echo version $(corosync-cmapctl -g totem.config_version 2>/dev/null | sed -n 's/.* = //p')\n";
 
 constexpr const char* kFactsScript = R"(
-systemctl --quiet is-active corosync && echo corosync
-systemctl --quiet is-active corosync-qdevice && echo qdevice-running
 command -v corosync-qdevice >/dev/null && echo qdevice-package
 command -v corosync-qnetd >/dev/null && echo qnetd-package
 echo qnetd-clients $(corosync-qnetd-tool -l 2>/dev/null | base64 -w0)
@@ -69,17 +67,20 @@ public:
     SshNode(SshClient ssh, Target target) : ssh_(std::move(ssh)), target_(std::move(target)) {}
 
     Result<NodeFacts> inspect() override {
-        const ScriptAnswer answer(
-            CFSGATE_TRY(query(std::string("test -e ") + kDeviceKeys + " && echo qdevice-keys\n" +
-                              kVersionScript + kFactsScript)));
+        const ScriptAnswer answer(CFSGATE_TRY(
+            query(std::string("test -e ") + kDeviceKeys + " && echo qdevice-keys\n" +
+                  Systemd::activity_script("corosync") +
+                  Systemd::activity_script("corosync-qdevice") + kVersionScript + kFactsScript)));
         NodeFacts facts;
-        facts.corosync = answer.has("corosync") ? Health::Up : Health::Down;
+        facts.corosync = CFSGATE_TRY(Systemd::read_activity(answer.text("corosync")))
+                             ? Health::Up
+                             : Health::Down;
         facts.config_version = answer.number("version");
         std::istringstream addresses(answer.text("addresses"));
         for (std::string address; addresses >> address;) facts.interfaces.push_back(address);
         facts.has_qdevice_package = answer.has("qdevice-package");
         facts.has_qdevice_certificate = answer.has("qdevice-keys");
-        facts.runs_qdevice = answer.has("qdevice-running");
+        facts.runs_qdevice = CFSGATE_TRY(Systemd::read_activity(answer.text("corosync-qdevice")));
         facts.has_qnetd_package = answer.has("qnetd-package");
         facts.ssh.public_keys = CFSGATE_TRY(answer.decoded("root-keys"));
         facts.ssh.authorized_keys = CFSGATE_TRY(answer.decoded("authorized-keys"));
@@ -172,10 +173,7 @@ private:
         return {};
     }
 
-    std::string daemon_unit() override {
-        const auto active = run({"systemctl", "--quiet", "is-enabled", "cfsgated"});
-        return active && active->code == 0 ? "cfsgated" : "pve-cluster";
-    }
+    Systemd& systemd() override { return systemd_; }
 
     Result<std::string> query(const std::string& script,
                               std::chrono::seconds limit = kRemoteQueryTimeout) {
@@ -199,6 +197,7 @@ private:
 
     SshClient ssh_;
     Target target_;
+    Systemd systemd_{[this](const std::vector<std::string>& words) { return run(words); }};
 };
 
 }  // namespace

@@ -42,21 +42,6 @@ bool has_program(const std::string& name) {
     return exists("/usr/sbin/" + name) || exists("/usr/bin/" + name);
 }
 
-bool systemd_confirms(const char* question, const char* unit) {
-    const auto done = read_program({"systemctl", "--quiet", question, unit}, kLocalProgramTimeout);
-    return done && done->code == 0;
-}
-
-/// The unit that runs the daemon, or would at the next boot.
-std::string find_unit() {
-    for (const char* const question : {"is-active", "is-enabled"}) {
-        for (const char* const unit : {"cfsgated", "pve-cluster"}) {
-            if (systemd_confirms(question, unit)) return unit;
-        }
-    }
-    return "";
-}
-
 DaemonStatus summarize(const responses::Status& status) {
     DaemonStatus summary;
     summary.node = status.node;
@@ -94,14 +79,14 @@ public:
 
     Result<NodeFacts> inspect() override {
         NodeFacts facts;
-        facts.corosync = systemd_confirms("is-active", "corosync") ? Health::Up : Health::Down;
+        facts.corosync = CFSGATE_TRY(systemd_.is_active("corosync")) ? Health::Up : Health::Down;
         facts.config_version = ring_status().value_or(RingStatus()).config_version;
         facts.interfaces = interface_addresses();
         facts.ssh = read_root_ssh();
         facts.has_qdevice_package = has_program("corosync-qdevice");
         facts.has_qdevice_certificate = exists(kDeviceKeys);
         facts.runs_qdevice =
-            facts.has_qdevice_package && systemd_confirms("is-active", "corosync-qdevice");
+            facts.has_qdevice_package && CFSGATE_TRY(systemd_.is_active("corosync-qdevice"));
         return facts;
     }
     Result<RingStatus> ring_status() override { return CFSGATE_TRY(daemon_status()).ring; }
@@ -145,7 +130,9 @@ public:
     LocalHost installation() override {
         LocalHost host;
         host.name = host_name();
-        host.unit = daemon_unit();
+        const auto unit = systemd_.daemon_unit();
+        host.unit = unit.value_or("");
+        if (!unit) host.unit_error = unit.error().detail;
         host.has_corosync = has_program("corosync");
         host.has_key = exists(kRingKey);
         host.file = own_configuration();
@@ -241,10 +228,7 @@ private:
         return write_file_atomically(path, content, mode, Flush::Yes);
     }
     /// Remembered, because a stopped unit that is not enabled cannot be found again.
-    std::string daemon_unit() override {
-        if (unit_.empty()) unit_ = find_unit();
-        return unit_;
-    }
+    Systemd& systemd() override { return systemd_; }
 
     Result<responses::Status> status() const {
         StatusAnswer answer = ask_status(arguments_.control);
@@ -283,7 +267,7 @@ private:
     }
 
     const Arguments& arguments_;
-    std::string unit_;
+    Systemd systemd_ = Systemd::local(kLocalProgramTimeout);
     /// The directory that each requested backup got; empty if the store was empty.
     std::map<std::string, std::string> backups_;
 };

@@ -19,6 +19,8 @@ std::string way_to_start(const ClusterState& state) {
 
 std::vector<Problem> problems_of_unit(const ClusterState& state) {
     if (!state.local.unit.empty()) return {};
+    if (!state.local.unit_error.empty())
+        return {{"", state.local.unit_error, "check that systemd responds: systemctl status"}};
     return {{"", "cannot restart the daemon: it has no active or enabled systemd unit",
              way_to_start(state)}};
 }

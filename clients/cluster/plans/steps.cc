@@ -72,7 +72,8 @@ void note_offline_members(const ClusterState& state, Plan& plan) {
     for (const ListedNode& member : state.members()) {
         if (state.is_online(member.name) || find_member(staying, member.name) == nullptr) continue;
         plan.notes.push_back(member.name +
-                             " is offline; when it is back, run 'cfsgate cluster join " +
+                             " is offline, and fetches the change when it starts; only if it does "
+                             "not rejoin, run 'cfsgate cluster join " +
                              state.local.name + "' on it");
     }
 }
