@@ -118,7 +118,7 @@ def measure(options):
             daemons[SHADOW] = NodeShadow(nodes[rings.PMXCFS][1], cfsgated).process
         run_ticks(options, members.values(), 1 if options.quick else SETTLING_TICKS)
         parts = measure_threads(options, members.values(), daemons)
-        status = f"{options.build}/clients/cfsgate status --json"
+        status = f"{options.build}/clients/cfsgate notify --mail-to off"
         period = unit_seconds("cfsgate-health.timer", "OnUnitInactiveSec")
         parts[MEMBER]["health timer"] = measure_program(
             members[MEMBER][0], daemons[MEMBER], period, status)

@@ -25,6 +25,19 @@ def await_vote(nodes, votes):
                                  for node in nodes), 120, f"the device votes: {votes}", every=0.5)
 
 
+@pytest.mark.long
+def test_doctor_knows_that_two_node_and_a_qdevice_do_not_start():
+    with machines.Machines(3) as hosts:
+        first, second, witness = hosts.nodes
+        start_witness(witness)
+        first.cfsgate("cluster", "create", "lab")
+        second.cfsgate("cluster", "join", "n1")
+        first.cfsgate("cluster", "qdevice-setup", witness.address)
+        assert "would not start" not in first.cfsgate("doctor", check=False).stdout
+        first.exec("sed", "-i", r"s/^quorum {/&\n  two_node: 1/", "/etc/corosync/corosync.conf", check=True)
+        assert "with a QDevice and two_node" in first.cfsgate("doctor", check=False).stdout
+
+
 @pytest.mark.seconds(600)
 def test_nodes_and_witnesses_that_burn():
     """What was installed anew gets new keys, and what is gone for good keeps nobody from going on."""

@@ -208,6 +208,14 @@ def test_an_archive_of_the_database_and_its_wal_is_served_whole(node, tmp_path):
     assert node.notice()["kind"] == "state-replaced"
 
 
+def test_a_database_that_continued_from_the_store_is_only_a_warning(node):
+    node.stop()
+    node.sql("UPDATE tree SET version = version + 5 WHERE inode = 0")
+    node.start()
+    assert node.notice()["kind"] == "state-continued"
+    assert node.client("status").returncode == 0
+
+
 # --- Deleting ---
 
 @pytest.mark.parametrize("how", ["stop", "kill"])

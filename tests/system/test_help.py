@@ -35,7 +35,7 @@ def test_every_command_is_listed_unless_hidden(commands):
     unlisted = {command["name"] for command in commands
                 if not re.search(rf"^  (\w+, )*{command['name']}(  |,|$)", text, re.MULTILINE)}
     assert unlisted == {"get", "snapshot", "cluster addnode", "cluster catch-up", "cluster mtunnel",
-                        "shadow adopt"}
+                        "notify", "shadow adopt"}
 
 
 def test_summaries_are_short_and_imperative(commands):

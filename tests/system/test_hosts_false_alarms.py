@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""No node raises a false alarm through joins, rolling reboots, backups and full CPU load.
+"""No node raises a false alarm or sends mail through joins, reboots, backups and full CPU load.
 
-CFSGATE_LOAD_SECONDS sets how long the load lasts.
+CFSGATE_LOAD_SECONDS sets how long the load lasts; 0 omits it.
 """
 import collections
 import concurrent.futures
@@ -15,11 +15,12 @@ import time
 
 import pytest
 
-from harness import outcomes, scenarios
+from harness import outcomes, postfix, scenarios
 from harness.lab import PREREQUISITES, on_each
 
 LOAD_SECONDS = int(os.environ.get("CFSGATE_LOAD_SECONDS", "600"))
 POLL_PAUSE_SECONDS = 2
+REBOOT_MINUTES = 6
 
 pytest_plugins = ["harness.lab_fixtures"]
 pytestmark = [pytest.mark.long, pytest.mark.lane("alone"), pytest.mark.needs(*PREREQUISITES),
@@ -148,6 +149,7 @@ def test_no_false_alarm(proxmox):
     scenarios.install_cfsgate(proxmox, hosts)
     scenarios.create(proxmox)
     on_each(hosts, SET_UP_BACKUPS)
+    on_each(hosts, postfix.INSTALL)
     outcomes.wait_for(lambda: not any(on_each(hosts, alarms_of)), "no host has a finding", 60)
     monitor = Monitor(hosts)
     with monitor.running():
@@ -157,11 +159,21 @@ def test_no_false_alarm(proxmox):
         for host in hosts:
             with monitor.step(f"{host} reboots", during_reboot(host)):
                 with monitor.locks[host]:
-                    host.reboot()
+                    host.power_off()
+                    postfix.pass_minutes([one for one in hosts if one is not host], REBOOT_MINUTES)
+                    host.boot()
                 outcomes.await_cluster(hosts)
         with monitor.step("backups"):
             on_each(hosts, BACK_UP)
-        with monitor.step("load"):
-            work_under_load(hosts)
+        if LOAD_SECONDS > 0:
+            with monitor.step("load"):
+                work_under_load(hosts)
     assert monitor.false_alarms == []
     assert min(monitor.polls["load", host] for host in hosts) >= LOAD_SECONDS // 20, monitor.polls
+    hosts[0]("touch /etc/pve/nodes/n3/may-be-off")
+    hosts[2].power_off()
+    postfix.pass_minutes(hosts[:2], 15)
+    hosts[2].boot()
+    on_each(hosts, "cfsgate notify --test")
+    for host in hosts:
+        assert [one["Subject"] for one in postfix.take(host)] == [f"cfsgate on {host}: test"]

@@ -157,6 +157,9 @@ def test_status_checks_the_next_start_of_corosync(debian):
         ("mv /var/lib/corosync .", "/var/lib/corosync", "mv corosync /var/lib"),
     ]:
         check_failing_start(n2, *fault)
+    n2(f"cat >>{defaults}", 'COROSYNC_OPTIONS="-f \\\n  -d"\n')
+    with findings.shown(n2, "start-unchecked"):
+        n2(f"sed -i '/^COROSYNC_OPTIONS/,$d' {defaults}")
     n2("rm /etc/corosync/authkey; ! cfsgate status")
     assert "only if" in findings.cure(n2, "start-fails", "cfsgate cluster")["summary"]
     assert "exiting" not in n2(f"journalctl --sync; journalctl -t corosync --since {since}")
@@ -167,6 +170,14 @@ def test_the_timer_checks_the_next_start(n1):
     n1("cfsgate status; chmod o+w /var/lib/pve-cluster")
     cfs.wait_for(lambda: 'id="start-fails"' in n1("cfsgate metrics"), "the timer checks it", 330,
                  every=5)
+
+
+def test_units_that_are_disabled_or_unchecked(lab, n1):
+    n1(f"systemctl disable {lab.profile.unit}")
+    findings.cure(n1, "unit-disabled", "systemctl enable")
+    n1("systemctl enable cfsgate-mirror@web; ln -s /bin/false /usr/local/bin/systemctl")
+    with findings.shown(n1, "unit-unchecked"):
+        n1("rm /usr/local/bin/systemctl")
 
 
 def test_a_restart_mounts_a_detached_mount_again(n1):

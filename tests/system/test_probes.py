@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import resource
+import shutil
 import signal
 import subprocess
 import time
@@ -72,6 +73,39 @@ def test_a_setting_that_prevents_the_next_start(host, key, value):
 
 @pytest.mark.ci
 @on_hosts
+def test_a_host_name_that_changes_at_boot(host):
+    findings.run(host, r"""mkdir -p /etc/pve/nodes/n1/lxc; touch /etc/pve/lxc/100.conf
+        printf '# name\n\n n1.lab.test\r\n' >/etc/hostname; cfsgate doctor
+        echo renamed >/etc/hostname; ! cfsgate doctor""")
+    with findings.shown(host, "start-fails") as finding:
+        assert "'renamed'" in finding["summary"]
+        findings.run(host, "echo n1 >/etc/hostname")
+
+
+@pytest.mark.ci
+@on_hosts
+def test_a_failed_delivery_is_retried(host):
+    findings.run(host, "mkdir /run/mock; cat >/run/mock/sendmail; chmod +x /run/mock/sendmail",
+                 "#!/bin/sh\ncat >>/run/mock/spool/$2\n")
+    marker = "/var/lib/pve-cluster/backup-unfinished"
+
+    def notify(runs, options=""):
+        return findings.run(host, f"PATH=/run/mock:$PATH; for _ in $(seq {runs}); do "
+                                  f"cfsgate notify {options} 2>/dev/null || echo failed; done")
+    findings.run(host, f"touch {marker}")
+    assert notify(3, "--mail-to off") == ""
+    assert notify(4).split() == ["failed"] * 2
+    with findings.shown(host, "mail-failed"):
+        findings.run(host, "mkdir /run/mock/spool")
+        assert notify(2) == ""
+    findings.run(host, f"rm {marker}; echo corrupt >/run/cfsgate/control.mail-state")
+    assert notify(4) == ""
+    assert findings.run(host, "grep ^Subject /run/mock/spool/root").splitlines() == [
+        "Subject: cfsgate on n1: backup-failed", "Subject: cfsgate on n1: resolved: backup-failed"]
+
+
+@pytest.mark.ci
+@on_hosts
 def test_a_caller_in_a_sandbox_raises_no_alarm(host):
     findings.run(host, "unshare -m sh -ec 'umount -l /etc/pve; cfsgate status'")
 
@@ -88,6 +122,29 @@ def test_the_start_check_covers_paths(daemon, option, value, message, fails):
     command[command.index(option) + 1] = value.format(base=daemon.base)
     done = cfs.run(*command, "--check-start")
     assert message in done.stdout + done.stderr and (done.returncode != 0) == fails, done
+
+
+def test_a_tls_key_of_another_certificate(daemon):
+    directory = daemon.path(f"nodes/{daemon.node_name}")
+    os.makedirs(directory)
+    for name, code in (("pve-ssl", 0), ("other", 1)):
+        cfs.run("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=n",
+                "-keyout", "pve-ssl.key", "-out", f"{name}.pem", cwd=directory, check=True)
+        done = daemon.client("doctor", "--json", check=False)
+        assert done.stdout.count("tls-key-mismatch") == code
+
+
+def test_a_store_in_memory(make_daemon, tmp_path):
+    with disks.tmpfs(400) as disk:
+        daemon = make_daemon(state=f"{disk}/s").start()
+        with findings.shown(daemon, "store-in-memory"):
+            assert "durable" not in daemon.client("status").stdout
+            daemon.stop()
+            cfs.run("cp", "-a", daemon.state, tmp_path, check=True)
+            shutil.rmtree(daemon.state)
+            os.symlink(tmp_path / "s", daemon.state)
+            daemon.start()
+        daemon.stop()
 
 
 def test_a_state_directory_without_inodes(make_daemon):

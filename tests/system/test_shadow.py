@@ -443,7 +443,8 @@ def test_recording_stops_before_the_disk_is_full():
         with findings.shown(shadow, "shadow-not-recording"):
             os.unlink(f"{disk}/filler")
         check_history(shadow, writer)
-        assert shadow.client("status").returncode == 0
+        assert [one["id"] for one in shadow.status()["findings"]
+                if one["severity"] == "problem"] == ["pmxcfs-unavailable"], "nothing is mounted"
 
 
 def test_commands_that_cannot_work_say_why(pair):

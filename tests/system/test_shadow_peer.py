@@ -14,7 +14,7 @@ import pytest
 import cfs
 import cluster
 import machines
-from harness import prerequisites, proxmox_tools
+from harness import findings, prerequisites, proxmox_tools
 from harness.shadows import NodeShadow
 from harness.sqlite_writer import read_rows
 
@@ -270,3 +270,18 @@ def test_a_disabled_shadow_does_not_affect_pmxcfs(disable, tmp_path):
         first.exec("systemctl", "stop", "pve-cluster", check=True)
         rows = read_rows(shutil.copy(f"{first.disk()}/config.db", tmp_path))
         assert [row.data for row in rows.values() if row.name == "saved"] == [b"499"]
+
+
+def test_the_status_shows_whether_pmxcfs_serves():
+    with pmxcfs_cluster() as ring:
+        node = ring[1]
+        shadow = NodeShadow(node)
+        changes = shadow.counts()["changes"]
+        shadow.client("status")
+        assert shadow.counts()["changes"] == changes
+        ring.partition([1], [2, 3])
+        with findings.shown(node, "pmxcfs-no-quorum"):
+            ring.heal()
+        node.stop_daemon()
+        with findings.shown(node, "pmxcfs-unavailable"):
+            node.start_daemon()

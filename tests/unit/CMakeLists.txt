@@ -308,7 +308,9 @@ cfsgate_test(clients_test PROGRAM clients
     clients/host/corosync_settings_test.cc
     clients/diagnosis/doctor_checks_test.cc
     clients/diagnosis/findings_test.cc
+    clients/diagnosis/mail_policy_test.cc
     clients/diagnosis/port_conflict_test.cc
+    clients/diagnosis/unit_command_test.cc
     clients/host/host_names_test.cc
     clients/nfs/mount_options_test.cc
     clients/nfs/path_test.cc

@@ -10,7 +10,8 @@ rm -rf /run/round; mkdir -m 700 /run/round; cd /run/round
 refused() { if "$@"; then echo "not refused: $*" >&2; return 1; fi; }
 cfsgate sync
 cfsgate shadow status
-cfsgate status
+if mountpoint -q /etc/pve; then cfsgate status; else refused cfsgate status; fi
+cfsgate notify --mail-to off
 cfsgate metrics
 cfsgate top -n 1
 cfsgate ls

@@ -41,9 +41,9 @@ TEST_F(NodeSetup, RepairsSshAndThenReloadsTheApi) {
     files.shared_authorized_keys = "ssh-rsa REINSTALLED root@node2\n";
     files.published_host_key = "node2 ssh-rsa REINSTALLED";
     EXPECT_EQ(planned(),
-              (Texts{"note that pveproxy needs a reload", "authorize root's SSH key in the cluster",
+              (Texts{"schedule a reload of pveproxy", "authorize root's SSH key in the cluster",
                      "write /etc/pve/nodes/node2/ssh_known_hosts", "reload pvedaemon and pveproxy",
-                     "note that pveproxy has been reloaded"}));
+                     "mark the reload of pveproxy as done"}));
 }
 
 TEST_F(NodeSetup, CompletesAnInterruptedReload) {

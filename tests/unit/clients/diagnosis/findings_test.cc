@@ -52,6 +52,9 @@ std::map<std::string, std::string> patches_by_finding() {
         {"store-failed", R"({"store": {"failure": "no disk"}})"},
         {"write-failed", R"({"store": {"trouble": "no space"}})"},
         {"disk-low", R"({"store": {"free_bytes": 0, "capacity_bytes": 1000000000}})"},
+        {"store-in-memory", R"({"store": {"in_memory": true}})"},
+        {"mass-deletion",
+         R"({"notices": [{"id": "x", "kind": "mass-deletion", "message": "Gone"}]})"},
         {"nearly-full", R"({"tree": {"entries": 95}})"},
         {"data-set-aside", R"({"notices": [{"id": "x", "message": "Replaced"}]})"},
         {"config-db-outdated", R"({"config_db": {"failure": "no space"}})"},
@@ -150,12 +153,22 @@ TEST(FindingsTest, StatusDoctorTheMetricAndTheConsoleAgreeOnEachOne) {
     }
 }
 
+TEST(FindingsTest, DoesNotAdviseRemovingANodeThatVotes) {
+    auto status = status_of_member(R"({"cluster": {"links": [{"node": 2, "connected": true}]}})");
+    status.cluster->nodes[0].votes = 1;
+    status.cluster->nodes[1].online = false;
+    EXPECT_EQ(health::find_problems(status).at(0).commands.back(), "cfsgate doctor");
+    status.cluster->votes->total = 1;
+    EXPECT_EQ(health::find_problems(status).at(0).commands.back(), "cfsgate cluster remove n2");
+}
+
 TEST(FindingsTest, TheReferenceListsExactlyThese) {
     std::set<std::string> expected{
         "mirror-behind",        "mount-unit-stopped", "operation-unfinished",  "backup-failed",
         "git-export-failed",    "ssh-failed",         "mount-failed",          "ipc-failed",
         "directory-unwritable", "start-fails",        "standalone-in-cluster", "record-unreadable",
-        "start-unchecked"};
+        "start-unchecked",      "pmxcfs-unavailable", "pmxcfs-no-quorum",      "unit-disabled",
+        "unit-unchecked",       "mail-failed"};
     for (const auto& entry : patches_by_finding()) expected.insert(entry.first);
     std::ifstream page(test::data_path("../../docs/reference/diagnostics.md"));
     std::set<std::string> listed;

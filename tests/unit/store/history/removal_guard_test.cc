@@ -169,6 +169,7 @@ TEST_F(GuardTest, ATakeoverCounts) {
     take(store->take_over(takeover));
     const RemovalBurst found = burst();
     EXPECT_GE(found.removed, 149U);
+    EXPECT_FALSE(found.is_unexpected);
     EXPECT_EQ(at(found.snapshot.value()), before);
 }
 

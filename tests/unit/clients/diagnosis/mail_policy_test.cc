@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "clients/diagnosis/mail_policy.h"
+
+#include <gtest/gtest.h>
+
+#include "store/base/display.h"
+#include "store/base/files.h"
+#include "store/base/text.h"
+#include "tests/support/vectors.h"
+
+namespace cfsgate::clients {
+namespace {
+
+/// The member n2 of three. No other member sends mail.
+class MailPolicyTest : public ::testing::Test {
+protected:
+    MailPolicyTest() {
+        status.node = "n2";
+        status.cluster.emplace().node_id = 2;
+        for (const std::uint32_t id : {1U, 2U, 3U}) {
+            status.cluster->nodes.emplace_back().id = id;
+            status.cluster->nodes.back().name = "n" + std::to_string(id);
+        }
+    }
+    static health::Finding found(const char* id, const char* node = "n2") {
+        return {id, responses::Severity::Problem, "summary", "remedy", node, node};
+    }
+    /// The subjects of the accepted messages.
+    std::string run(int runs, const health::Findings& own = {}) {
+        std::vector<std::string> subjects;
+        for (int i = 0; i < runs; ++i) {
+            const MailPlan plan = plan_mail(topics, status, own, 1000);
+            topics = plan.mail && !accepts ? plan.unsent : plan.sent;
+            if (plan.mail && accepts)
+                subjects.push_back(plan.mail->subject.substr(plan.mail->subject.find(':') + 2));
+        }
+        return joined(subjects, "|");
+    }
+
+    responses::Status status;
+    MailTopics topics;
+    bool accepts = true;
+};
+
+TEST_F(MailPolicyTest, BriefProblemsAndRebootsSendNothing) {
+    EXPECT_EQ(run(2, {found("daemon-unreachable")}), "");
+    for (const char* node : {"n1", "n3", "n1"})
+        EXPECT_EQ(run(9, {found("node-offline", node)}), "");
+    EXPECT_EQ(run(3), "");
+    EXPECT_TRUE(topics.empty());
+}
+
+TEST_F(MailPolicyTest, ASecondFindingOfAKindIsMailed) {
+    const auto fork = found("unmerged-changes");
+    EXPECT_EQ(run(50, {fork}), "unmerged-changes");
+    EXPECT_EQ(run(50, {fork, fork}), "unmerged-changes");
+    EXPECT_EQ(run(50, {fork}), "");
+    EXPECT_EQ(run(50), "resolved: unmerged-changes");
+}
+
+TEST_F(MailPolicyTest, FlappingIsBoundedAndStaysOpen) {
+    for (int i = 0; i < 200; ++i) {
+        EXPECT_EQ(run(4, {found("link-down")}), i < 3 ? "link-down" : "");
+        EXPECT_EQ(run(4), i < 2 ? "resolved: link-down" : "");
+    }
+    EXPECT_EQ(run(1440), "resolved: link-down");
+    EXPECT_TRUE(topics.empty());
+}
+
+TEST_F(MailPolicyTest, WhatWasNotCheckedHasNotEnded) {
+    EXPECT_EQ(run(20, {found("node-offline", "n3")}), "node-offline");
+    EXPECT_EQ(run(20, {found("daemon-unreachable")}), "daemon-unreachable");
+    EXPECT_EQ(run(20, {found("no-quorum")}), "resolved: daemon-unreachable|no-quorum");
+    EXPECT_EQ(run(20), "resolved: node-offline, no-quorum");
+}
+
+TEST_F(MailPolicyTest, ARestartDoesNotRenewABackup) {
+    status.backup = {.time = 1};
+    EXPECT_EQ(run(5, {found("backup-old")}), "backup-old");
+    status.started = 2000;
+    EXPECT_EQ(run(5), "");
+    status.backup->time = 1500;
+    EXPECT_EQ(run(5), "resolved: backup-old");
+}
+
+TEST_F(MailPolicyTest, AProblemThatEndsBeforeItsDeliveryIsStillMailed) {
+    accepts = false;
+    run(5, {found("store-failed")});
+    run(5);
+    accepts = true;
+    EXPECT_EQ(run(5), "resolved: store-failed");
+}
+
+TEST_F(MailPolicyTest, OneMemberMailsASharedProblem) {
+    status.mail_senders = {"n1", "n3"};
+    status.findings = {found("nearly-full", "n1"), found("disk-low", "n1"),
+                       found("link-down", "n3")};
+    const health::Findings own{found("nearly-full"), found("disk-low"), found("link-down"),
+                               found("unmerged-changes", "n3")};
+    EXPECT_EQ(run(20, own), "disk-low, link-down");
+    status.mail_senders.clear();
+    EXPECT_EQ(run(20, own), "") << "the sender's reboot repeats nothing";
+    EXPECT_EQ(run(20), "resolved: disk-low, link-down");
+}
+
+TEST_F(MailPolicyTest, TheNextMemberTakesOverAFailedDelivery) {
+    status.mail_senders = {"n1"};
+    EXPECT_EQ(run(11, {found("node-offline", "n3")}), "");
+    status.mail_senders.clear();
+    EXPECT_EQ(run(1, {found("node-offline", "n3")}), "node-offline");
+}
+
+TEST_F(MailPolicyTest, ReadsFormat1) {
+    const auto text = read_small_file(test::data_path("formats/mail-state-1/mail-state")).value();
+    topics = parse_mail_state(text).value().topics;
+    EXPECT_EQ(run(5), "resolved: backup-failed");
+    for (std::size_t size = 0; size < text.size(); ++size)
+        EXPECT_FALSE(parse_mail_state(text.substr(0, size)));
+    EXPECT_FALSE(parse_mail_state(R"({"format":2,"topics":[]})"));
+}
+
+TEST(MailFormatTest, NamesStayText) {
+    const auto text = format_mail("root", {"a\r\nBcc: =?x", {"b\n.\n\xFF"}}).value();
+    EXPECT_NE(text.find("\nSubject: a??Bcc: ??x\n"), std::string::npos);
+    EXPECT_EQ(split_lines(std::string_view(text).substr(text.find("\n\n") + 2)).size(), 1U);
+    for (const char* recipient : {"", "-t", "a b", "a,b", "a\nBcc: b", "|cat", "/file"})
+        EXPECT_FALSE(format_mail(recipient, {})) << recipient;
+    const auto folded = format_mail("root", {"", {std::string(2000, 'x')}}).value();
+    for (const auto line : split_lines(folded)) EXPECT_LE(line.size(), 77U);
+}
+
+}  // namespace
+}  // namespace cfsgate::clients
