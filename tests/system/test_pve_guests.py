@@ -41,14 +41,17 @@ def test_live_migration():
 
 def test_a_migration_that_is_killed_and_unlocked_fences_nobody():
     def scenario(pve):
-        for vmid in MIGRATION_ENDS:
-            pve.add_guest(vmid, pve[1])
-        pve.start_ha()
         pve.may_run_twice = set(MIGRATION_ENDS)
-        for vmid, (when, function, owner) in MIGRATION_ENDS.items():
+        for vmid, (when, function, _) in MIGRATION_ENDS.items():
+            pve.add_guest(vmid, pve[1])
+            pve[1].sh(f"qm start {vmid}")
             printed = pve[1].exec("perl", "-e", KILLED_MIGRATION, str(vmid), when, function,
                                   timeout=300).stdout
             assert "killed\n" in printed, printed
+        # Only now, because the manager does not follow a migration that it has not ordered.
+        pve.start_ha()
+        await_lrm_rounds(pve, 2)
+        for vmid, (_, _, owner) in MIGRATION_ENDS.items():
             pve[owner].sh(f"qm unlock {vmid}")
         assert pve.doubled_guests() == {101, 102, 103, 104}
         # A state sync that finds the leftovers has not caused them.
