@@ -57,7 +57,8 @@ std::string inside_export(const std::string& operand, const std::string& export_
 }
 
 std::string temporary_path(const std::string& path, std::uint32_t number) {
-    const std::string suffix = ".tmp." + hex_digits(number, 8);
+    // Decimal, so that history and mirrors recognize it; see is_temporary_name().
+    const std::string suffix = ".tmp." + std::to_string(number);
     const std::string whole = path.substr(0, path.find_last_not_of('/') + 1);
     const std::size_t name = whole.rfind('/') + 1;
     const std::size_t kept = limits::kNameBytesMax - suffix.size();

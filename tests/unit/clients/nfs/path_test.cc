@@ -46,16 +46,16 @@ TEST(InsideExport, TakesWholePathsToo) {
 }
 
 TEST(TemporaryPath, StandsBesideTheTarget) {
-    EXPECT_EQ(temporary_path("nodes/pve1/100.conf", 0xabcU), "nodes/pve1/100.conf.tmp.00000abc");
-    EXPECT_EQ(temporary_path("file", 1), "file.tmp.00000001");
-    EXPECT_EQ(temporary_path("dir/file/", 1), "dir/file.tmp.00000001");
+    EXPECT_EQ(temporary_path("nodes/pve1/100.conf", 0xabcU), "nodes/pve1/100.conf.tmp.2748");
+    EXPECT_EQ(temporary_path("file", 1), "file.tmp.1");
+    EXPECT_EQ(temporary_path("dir/file/", 1), "dir/file.tmp.1");
 }
 
 TEST(TemporaryPath, IsNoLongerThanANameMayBe) {
     const std::string name(limits::kNameBytesMax, 'n');
     const std::string path = temporary_path("dir/" + name, 7);
     EXPECT_EQ(path.size(), 4 + limits::kNameBytesMax);
-    EXPECT_TRUE(path.ends_with(".tmp.00000007"));
+    EXPECT_TRUE(path.ends_with(".tmp.7"));
 }
 
 }  // namespace
