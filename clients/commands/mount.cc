@@ -60,13 +60,19 @@ Result<std::string> free_place(const std::string& directory) {
     return place;
 }
 
-/// Runs mount(8). `hint` is appended to the message if that fails.
+/// Runs mount(8). If that fails, the result of `hint` is appended to the message.
 Result<int> run_mount_program(const std::vector<std::string>& command, const std::string& place,
-                              const std::string& hint = "") {
+                              std::string (*hint)() = nullptr) {
     const auto code = CFSGATE_TRY(run_program(command, kMountLimit, Messages::Show));
     if (code == 0) return kOk;
-    return report(
-        {kFailed, place + ": mount failed (exit code " + std::to_string(code) + ")" + hint});
+    return report({kFailed, place + ": mount failed (exit code " + std::to_string(code) + ")" +
+                                (hint != nullptr ? hint() : "")});
+}
+
+/// True unless the kernel is known to lack that file system. Its module must have been loaded.
+bool kernel_knows(const std::string& type) {
+    const auto known = read_small_file("/proc/filesystems");
+    return !known || known->find("\t" + type + "\n") != std::string::npos;
 }
 
 // --- NFS ---
@@ -87,6 +93,15 @@ bool has_helper() {
     return ::access("/sbin/mount.nfs", X_OK) == 0 || ::access("/usr/sbin/mount.nfs", X_OK) == 0;
 }
 
+/// Call it after the attempt to mount, which loads the module if there is one.
+std::string nfs_mount_hint() {
+    if (!kernel_knows("nfs")) {
+        return "; this kernel has no NFS client loaded: install the modules nfs and nfsv3, or use "
+               "'cfsgate nfs', which needs none";
+    }
+    return has_helper() ? "" : "; install nfs-common, which provides mount.nfs";
+}
+
 Status probe(const Arguments& arguments) {
     return probe_nfs({.host = arguments.text(kAddress),
                       .port = static_cast<int>(arguments.number(kNfsPort)),
@@ -104,8 +119,7 @@ Result<int> mount(const Arguments& arguments) {
                            .read_only = arguments.has(kReadOnly),
                            .options = arguments.texts(kExtraOptions),
                            .kernel_release = kernel.release};
-    const std::string hint = has_helper() ? "" : "; install nfs-common, which provides mount.nfs";
-    return run_mount_program(mount_command(from, place), place, hint);
+    return run_mount_program(mount_command(from, place), place, nfs_mount_hint);
 }
 
 /// -i and -c: no helper that talks to the server, no look at the directory itself.
@@ -154,8 +168,7 @@ Result<int> run_mount_nfs(const Arguments& arguments) {
 bool kernel_has_9p() {
     static_cast<void>(
         run_program({"modprobe", "-a", "9p", "9pnet_fd"}, kMountLimit, Messages::Hide));
-    const auto known = read_small_file("/proc/filesystems");
-    return !known || known->find("\t9p\n") != std::string::npos;
+    return kernel_knows("9p");
 }
 
 std::string p9_mount_options(const Arguments& arguments) {
@@ -175,6 +188,10 @@ Result<int> run_mount_9p(const Arguments& arguments) {
              (is_too_long ? socket + ": socket path is too long" : served.error().detail) +
                  "; check that cfsgated is running with 9p = on, and run this as root"});
     }
+    std::fputs(
+        "warning: 9P is experimental: while a file is open on the mount, programs can silently "
+        "copy truncated or old content; see /usr/share/doc/cfsgate/exports.md\n",
+        stderr);
     if (!kernel_has_9p()) {
         return report({kFailed,
                        "cannot mount: this kernel lacks the modules 9p and 9pnet_fd; install a "
@@ -204,10 +221,11 @@ const DeclaredCommand kMountNfsCommand({
 const DeclaredCommand kMount9pCommand({
     .name = "mount-9p",
     .operands = "DIR",
-    .summary = "Mount this node's 9P export",
+    .summary = "Mount this node's 9P export (experimental)",
     .description =
         "Mounts the export on DIR through the daemon's Unix socket. Requires the kernel modules 9p "
-        "and 9pnet_fd.",
+        "and 9pnet_fd. While a file is open on the mount, programs can silently copy truncated or "
+        "old content.",
     .examples = {"cfsgate mount-9p --read-only /srv/pve9p"},
     .options = {kReadOnly, kExtraOptions},
     .run = run_mount_9p,

@@ -79,7 +79,7 @@ def test_listings_while_files_come_and_go(daemon, folder, uncached, tmp_path):
 def test_the_command_mounts(daemon, tmp_path):
     place = tmp_path / "by-command"
     place.mkdir()
-    daemon.client("mount-9p", place)
+    assert "9P is experimental" in daemon.client("mount-9p", place).stderr
     assert cfs.mounts_at(str(place))[-1][1] == "9p"
     assert cfs.names(place) == cfs.names(daemon.mount)
     again = daemon.client("mount-9p", place, check=False)

@@ -442,6 +442,7 @@ def test_how_it_is_mounted(server, fake_mount):
 def test_a_mount_that_fails(server, fake_mount):
     done = mount_nfs(fake_mount, fake_mount / "place", "--port", server.port, exit_code=32)
     assert (done.returncode, "mount failed (exit code 32)" in done.stderr) == (1, True)
+    assert ("has no NFS client" in done.stderr) == (b"\tnfs\n" not in cfs.read("/proc/filesystems"))
 
 
 def test_a_mount_needs_a_server_that_answers(server, fake_mount):
