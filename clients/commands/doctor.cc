@@ -93,8 +93,7 @@ private:
     }
 
     void look_under_mounts() {
-        const bool is_mounted = status_ && !status_->mount.point.empty();
-        append(found_, check_hidden_files(is_mounted ? status_->mount.point : arguments_.mount,
+        append(found_, check_hidden_files(status_ ? status_->mount.point : arguments_.mount,
                                           status_ ? status_->p9.socket : ""));
     }
 

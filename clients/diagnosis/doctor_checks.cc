@@ -312,7 +312,8 @@ health::Findings check_hidden_files(const std::string& mount_point, const std::s
     if (!table) return {report_not_inspected(mount_point, table.error())};
     health::Findings findings;
     std::set<std::string> places;
-    if (const auto own = to_mount_point(mount_point)) {
+    if (const auto own =
+            mount_point.empty() ? fail(Errno::NotFound) : to_mount_point(mount_point)) {
         places.insert(*own);
     } else if (own.error().code != Errno::NotFound) {
         findings.push_back(report_not_inspected(mount_point, own.error()));

@@ -204,7 +204,7 @@ health::Findings probe_service(const std::string& control, const responses::Stat
                            "pmxcfs does not serve " + status.mount.point,
                            "Find the cause with `journalctl -u pve-cluster`, then run: `systemctl "
                            "restart pve-cluster`"));
-    } else {
+    } else if (!status.mount.point.empty()) {
         start_mount(status.mount.point, &status.mount);
     }
     for (const std::string& point : export_mounts) start_mount(point, nullptr);

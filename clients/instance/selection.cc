@@ -219,6 +219,8 @@ private:
         if (state_source_ >= control_source_ && may_have_daemon(arguments_.state)) {
             const auto recorded = recorded_settings(arguments_.state);
             if (!recorded) return AskError{kFailed, recorded.error().detail};
+            if (const Status mounted = check_has_mount(arguments_); !mounted)
+                return AskError{kFailed, mounted.error().detail};
             if (recorded->contains(kMountOption.file_key)) {
                 arguments_.mount = setting_text(*recorded, kMountOption);
                 return {};
@@ -263,6 +265,15 @@ InstanceUse instance_use(const Command& command, const Arguments& arguments) {
 }
 
 }  // namespace
+
+Status check_has_mount(const Arguments& arguments) {
+    const Settings recorded = CFSGATE_TRY(recorded_settings(arguments.state));
+    const auto type = recorded.find("mount-type");
+    if (type == recorded.end() || type->second.values.back() != "none") return {};
+    return fail(Errno::NotSupported, "this command needs the mount, but the daemon of " +
+                                         arguments.state +
+                                         " has mount-type = none; restart it with fuse or nfs");
+}
 
 Selection select_instance(const Command& command, Arguments& arguments) {
     const InstanceUse use = instance_use(command, arguments);

@@ -27,4 +27,8 @@ struct Selection {
 /// if only the files of the selected state directory can be used.
 Selection select_instance(const Command& command, Arguments& arguments);
 
+/// Fails if the instance's daemon was last started with `mount-type = none`. Its mount point is then
+/// a plain directory, or another daemon's mount. Does not query the daemon, which may hang.
+Status check_has_mount(const Arguments& arguments);
+
 }  // namespace cfsgate::clients

@@ -33,7 +33,7 @@ std::string cluster_fact(const responses::Cluster& cluster) {
 }
 
 std::string doors_fact(const responses::Status& status) {
-    std::string text = status.mount.point;
+    std::string text = status.mount.point.empty() ? "no mount" : status.mount.point;
     for (const std::string& address : status.nfs.addresses) text += ", NFS " + address;
     if (!status.p9.socket.empty()) text += ", 9P " + status.p9.socket;
     return status.ipc ? text + ", IPC " + status.ipc->service : text;

@@ -47,7 +47,7 @@ Status check_target(const std::filesystem::path& path, const std::string& mount_
     const auto directory = resolve_links(path.parent_path());
     const std::string name = path.filename();
     const auto relative = (directory / name).lexically_relative(resolve_links(mount_point));
-    if (!relative.empty() && *relative.begin() != "..") {
+    if (!mount_point.empty() && !relative.empty() && *relative.begin() != "..") {
         return fail(Errno::Invalid, "cannot write " + path.string() + ": it is inside " +
                                         mount_point + "; choose a path outside the mount");
     }

@@ -45,6 +45,8 @@ const char* signal_name(int signal) {
     }
 }
 
+bool has_mount(const Options& options) { return options.mount_type != MountType::None; }
+
 }  // namespace
 
 Daemon::Daemon(Options options, StartReport report, Handover& handover)
@@ -58,7 +60,7 @@ Daemon::Daemon(Options options, StartReport report, Handover& handover)
             "internal error: {}; the daemon keeps running. This is a bug, please report it", text);
     });
     handover_.configure({.mount_point = options_.mount_point,
-                         .over_nfs = options_.mount_type == MountType::Nfs,
+                         .mount_type = options_.mount_type,
                          .deadline = options_.deadline,
                          .export_ports = recorded_export_ports(options_),
                          .pid_file = options_.pid_file,
@@ -75,8 +77,9 @@ int Daemon::run() {
     handover_.end_start(started.has_value());
     int code = kExitStartFailed;
     if (started) {
-        report_.ready("serving " + options_.mount_point);
-        log_->info("startup complete: node {} serves {}", node_.name, options_.mount_point);
+        const std::string served = has_mount(options_) ? options_.mount_point : "without a mount";
+        report_.ready("serving " + served);
+        log_->info("startup complete: node {} serves {}", node_.name, served);
         code = contain("serving", [this] { return serve(); }).value_or(kExitStartFailed);
         // Clients of a daemon that is only being restarted go on trying while this file exists.
         if (const Status raised = raise_restart_flag(options_.run_directory, node_.www_data);
@@ -115,9 +118,9 @@ Status Daemon::start() {
     phase_ = "checking for another daemon";
     nfs_ports_.emplace(options_.control, NfsPortLock::Side::Daemon, log_).await_other_side();
     const bool inherits_ipc = handover_.descriptors().look_at(kIpcDescriptor) >= 0;
-    const bool inherits_mount = handover_.state().inherits_mount();
+    const bool creates_mount = has_mount(options_) && !handover_.state().inherits_mount();
     CFSGATE_TRY(check_unused({.ipc_service = inherits_ipc ? "" : options_.ipc,
-                              .mount_point = inherits_mount ? "" : options_.mount_point,
+                              .mount_point = creates_mount ? options_.mount_point : "",
                               .control_socket = options_.control},
                              prober_));
     database_ = CFSGATE_TRY(open_database());
@@ -241,10 +244,10 @@ Status Daemon::start_components(Database& database) {
         phase_ = "mounting";
         CFSGATE_TRY(
             handover_.mount(core_->files(), first_version, options_.nfs.generations, prober_));
-        options_.mount_point = handover_.mount_point();
+        if (has_mount(options_)) options_.mount_point = handover_.mount_point();
         return {};
     };
-    if (options_.mount_type == MountType::Fuse) CFSGATE_TRY(mount());
+    if (options_.mount_type != MountType::Nfs) CFSGATE_TRY(mount());
 
     if (core_->cluster() != nullptr) {
         phase_ = "connecting to the cluster";
@@ -261,7 +264,9 @@ Status Daemon::start_components(Database& database) {
     database.start(core_->sequencer());
     // Last, because the server has to answer calls as soon as it is mounted.
     if (options_.mount_type == MountType::Nfs) CFSGATE_TRY(mount());
-    watchdog.start(options_.mount_point, logging_);
+    watchdog.start(has_mount(options_) ? watched_mount(options_.mount_point)
+                                       : watched_store(database.store(), options_.state_directory),
+                   logging_);
     return {};
 }
 
@@ -311,7 +316,7 @@ int Daemon::serve() {
     constexpr int kCodeMax = 254;
     ipc_->store_socket();
     // Only a synced node can tell whether a change that was in flight during the restart was applied.
-    if (membership_ != nullptr && handover_.state().resumed_mount()) {
+    if (membership_ != nullptr && (handover_.state().resumed_mount() || !has_mount(options_))) {
         phase_ = "waiting for the cluster";
         membership_->await_sync(core_->files(), [this](std::chrono::milliseconds time) {
             return signals_->sleep(time);

@@ -74,9 +74,10 @@ Status IpcComponent::report(responses::Status& status) const {
 
 // --- Watchdog ---
 
-void WatchdogComponent::start(const std::string& mount_point, Logging& logging) {
+void WatchdogComponent::start(Watched watched, Logging& logging) {
     if (const auto interval = expected_watchdog_interval()) {
-        watchdog_ = std::make_unique<Watchdog>(mount_point, *interval, logging.part("watchdog"));
+        watchdog_ =
+            std::make_unique<Watchdog>(std::move(watched), *interval, logging.part("watchdog"));
     }
 }
 
@@ -99,8 +100,8 @@ void MountComponent::stop() { handover_.close_mount(); }
 Status MountComponent::report(responses::Status& status) const {
     if (const LoopbackMount* const loopback = handover_.loopback()) {
         status.mount = {.point = handover_.mount_point(), .requests = loopback->requests()};
-    } else {
-        status.mount = handover_.session()->status();
+    } else if (const fuse::Mount* const session = handover_.session()) {
+        status.mount = session->status();
     }
     return {};
 }

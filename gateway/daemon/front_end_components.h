@@ -47,7 +47,7 @@ private:
 class WatchdogComponent final : public Component {
 public:
     /// Does nothing unless systemd expects watchdog notifications.
-    void start(const std::string& mount_point, Logging& logging);
+    void start(Watched watched, Logging& logging);
 
     const char* name() const override { return "the watchdog"; }
     void stop() override;

@@ -62,6 +62,7 @@ Status check_control_and_pid_file(const Options& options) {
 
 /// A FUSE or loopback mount is taken to be that of the daemon to be replaced.
 Status check_mount_setting(const Options& options) {
+    if (options.mount_type == MountType::None) return {};
     if (options.mount_type == MountType::Fuse && !exists("/dev/fuse"))
         return fail(Errno::NotFound, "/dev/fuse is missing");
     const MountTable table = CFSGATE_TRY(read_mount_table());
@@ -104,6 +105,7 @@ Result<std::string> list_unusable_settings(const Options& options) {
 /// The daemon that runs knows its tree best, also what is not in tree.mdb yet. False if it does not answer.
 bool serves_tree_of_no_cluster(const Options& options) {
     constexpr std::chrono::seconds kForAnswer{5};
+    if (options.mount_type == MountType::None) return false;
     const auto table = read_mount_table();
     const MountEntry* const mount = table ? find_mount(*table, options.mount_point) : nullptr;
     if (mount == nullptr || !(mount->is_fuse() || is_loopback_mount(*mount))) return false;

@@ -59,6 +59,7 @@ Status write_instance_file(const Options& options, const std::string& node,
     std::string text = setting_line("mount", options.mount_point) +
                        setting_line("pid-file", options.pid_file) +
                        setting_line("corosync-conf", options.corosync_conf);
+    if (options.mount_type == MountType::None) text += setting_line("mount-type", "none");
     std::string environment;
     if (port) {
         text += setting_line("nfs-port", std::to_string(*port));

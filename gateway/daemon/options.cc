@@ -112,10 +112,11 @@ po::typed_value<std::string>* choice(Enum& member, std::vector<std::pair<std::st
 }
 
 /// Returns the name of the IPC service, or "" for none.
-std::string select_ipc_service(const std::string& value, const std::string& mount_point) {
+std::string select_ipc_service(const std::string& value, const Options& options) {
     const bool is_auto = ::strcasecmp(value.c_str(), "auto") == 0;
-    const std::optional<bool> enabled =
-        is_auto ? mount_point == default_paths::kMountPoint : parse_boolean(value);
+    const bool mounts_etc_pve =
+        options.mount_type != MountType::None && options.mount_point == default_paths::kMountPoint;
+    const std::optional<bool> enabled = is_auto ? mounts_etc_pve : parse_boolean(value);
     if (!enabled) return value;
     return *enabled ? default_paths::kIpcService : "";
 }
@@ -143,8 +144,11 @@ void add_store_settings(po::options_description_easy_init add, Options& to) {
     using replication::Ack;
     using store::Durability;
     add("mount", path(to.mount_point), "mount point");
-    add("mount-type", choice(to.mount_type, {{"fuse", MountType::Fuse}, {"nfs", MountType::Nfs}}),
-        "mount through FUSE, or through loopback NFS, which needs no /dev/fuse");
+    add("mount-type",
+        choice(to.mount_type,
+               {{"fuse", MountType::Fuse}, {"nfs", MountType::Nfs}, {"none", MountType::None}}),
+        "mount through FUSE, or through loopback NFS, which needs no /dev/fuse; none: serve only "
+        "the exports and the control socket");
     add("state", path(to.state_directory), "state directory");
     add("run", path(to.run_directory), "directory of the restart flag");
     add("pid-file", path(to.pid_file), "PID file");
@@ -200,9 +204,7 @@ void add_store_settings(po::options_description_easy_init add, Options& to) {
 
 void add_front_end_settings(po::options_description_easy_init add, Options& to) {
     add("nfs", on_or_off(to.nfs.on), "enable the NFSv3 export");
-    const auto ipc = [&to](const std::string& given) {
-        to.ipc = select_ipc_service(given, to.mount_point);
-    };
+    const auto ipc = [&to](const std::string& given) { to.ipc = select_ipc_service(given, to); };
     add("ipc", text("auto|off|NAME", ipc)->default_value("auto"),
         "name of the IPC service for Proxmox VE; auto is pve2 if the mount point is /etc/pve, and "
         "otherwise off");
@@ -327,6 +329,13 @@ Options to_options(const po::variables_map& values, const CommandLine& line) {
         } catch (const BadValue& error) {
             throw BadValue{name + ": " + error.text};
         }
+    }
+    // Proxmox VE would take an empty /etc/pve for its configuration.
+    if (options.mount_type == MountType::None &&
+        (line.is_original || options.ipc == default_paths::kIpcService)) {
+        throw BadValue{
+            "mount-type: cannot use none in place of pmxcfs, because Proxmox VE needs the mount; "
+            "use fuse or nfs"};
     }
     const std::string prefix = options.mount_point + "/";
     for (auto* const patterns : {&options.history_ignore, &options.export_show}) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "gateway/daemon/exit_codes.h"
+#include "gateway/daemon/handover/mount_type.h"
 #include "gateway/daemon/startup/startup_options.h"
 #include "gateway/file_system/file_system.h"
 #include "gateway/nfs/service.h"
@@ -21,7 +22,6 @@
 
 namespace cfsgate::gateway::daemon {
 
-enum class MountType : std::uint8_t { Fuse, Nfs };
 /// Auto is on if systemd has connected the daemon to its journal.
 enum class AuditLogUse : std::uint8_t { Auto, On, Off };
 

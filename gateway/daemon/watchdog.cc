@@ -21,8 +21,19 @@ std::optional<std::chrono::microseconds> expected_watchdog_interval() {
     return std::chrono::microseconds(microseconds);
 }
 
-Watchdog::Watchdog(std::string mount_point, std::chrono::microseconds interval, Logger log)
-    : mount_point_(std::move(mount_point)), period_(interval / 2), log_(std::move(log)) {
+Watched watched_mount(const std::string& mount_point) {
+    return {"mount", mount_point, [mount_point](Prober& prober, milliseconds deadline) {
+                return prober.answers(mount_point, deadline);
+            }};
+}
+
+Watched watched_store(const store::Store& store, const std::string& directory) {
+    return {"store", directory,
+            [&store](Prober&, milliseconds) { return store.read().has_value(); }};
+}
+
+Watchdog::Watchdog(Watched watched, std::chrono::microseconds interval, Logger log)
+    : watched_(std::move(watched)), period_(interval / 2), log_(std::move(log)) {
     // After a failure the next sign is due soon, and a mount that answers again has to be seen before.
     worker_.repeat("watchdog", "probing the mount",
                    [this] { return probe() ? period_ : std::min(period_, kAfterFailure); });
@@ -37,19 +48,19 @@ bool Watchdog::probe() {
     // Half of the period is left for the sign to arrive in time.
     const auto deadline =
         std::min(kAnswerDeadline, std::chrono::duration_cast<milliseconds>(period_) / 2);
-    const bool ok = prober_.answers(mount_point_, deadline);
+    const bool ok = watched_.responds(prober_, deadline);
     if (ok) ::sd_notify(0, "WATCHDOG=1");
     const MutexLock lock(mutex_);
     const bool changed = !last_ ? !ok : last_->ok != ok;
     last_ = ProbeResult{.ok = ok, .at = std::chrono::steady_clock::now()};
     if (!changed) return ok;
     if (ok) {
-        log_->warn("mount is responding again: {}", mount_point_);
+        log_->warn("{} is responding again: {}", watched_.kind, watched_.place);
     } else {
         log_->error(
-            "mount is not responding: {}; the systemd watchdog will kill the daemon unless it "
+            "{} is not responding: {}; the systemd watchdog will kill the daemon unless it "
             "recovers",
-            mount_point_);
+            watched_.kind, watched_.place);
     }
     return ok;
 }

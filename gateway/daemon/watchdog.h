@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,6 +13,7 @@
 #include "store/base/log.h"
 #include "store/base/mutex.h"
 #include "store/base/worker.h"
+#include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
 
@@ -21,6 +23,17 @@ struct ProbeResult {
     std::chrono::steady_clock::time_point at;
 };
 
+/// What has to respond for the daemon to count as alive.
+struct Watched {
+    const char* kind = "";  ///< for the log, with `place`
+    std::string place;
+    std::function<bool(Prober&, std::chrono::milliseconds deadline)> responds;
+};
+
+Watched watched_mount(const std::string& mount_point);
+/// For a daemon without a mount. A read that hangs also withholds the sign. Borrows `store`.
+Watched watched_store(const store::Store& store, const std::string& directory);
+
 /// How often systemd expects a sign, if it does ($WATCHDOG_USEC and $WATCHDOG_PID).
 std::optional<std::chrono::microseconds> expected_watchdog_interval();
 
@@ -28,7 +41,7 @@ std::optional<std::chrono::microseconds> expected_watchdog_interval();
 /// only after a probe that succeeded. Without it nothing probes: an idle daemon is idle.
 class Watchdog {
 public:
-    Watchdog(std::string mount_point, std::chrono::microseconds interval, Logger log);
+    Watchdog(Watched watched, std::chrono::microseconds interval, Logger log);
 
     std::optional<ProbeResult> last() const CFSGATE_EXCLUDES(mutex_);
 
@@ -36,7 +49,7 @@ private:
     /// Whether the mount answers.
     bool probe() CFSGATE_EXCLUDES(mutex_);
 
-    const std::string mount_point_;
+    const Watched watched_;
     const std::chrono::microseconds period_;
     Logger log_;
     Prober prober_;

@@ -148,6 +148,17 @@ def test_an_open_file_does_not_become_another_after_a_rollback(is_export, tmp_pa
         assert (refusal, daemon.get("new"), daemon.get("earlier")) == ("ESTALE", b"new", b"earlier")
 
 
+def test_a_daemon_without_a_mount_removes_only_its_own_former_mount(make_daemon):
+    daemon, other = make_daemon(arguments=OVER_NFS).start(), make_daemon()
+    daemon.kill(clean=False)
+    other.mount = daemon.mount
+    for started, left in ((other, ["nfs"]), (daemon, [])):
+        started.arguments = ["--mount-type", "none"]
+        started.spawn()
+        cfs.wait_for(lambda: "serves without a mount" in started.log(), "the start", 30)
+        assert mount_types(daemon) == left
+
+
 def test_a_second_daemon_is_refused_and_the_mount_type_can_be_changed(make_daemon):
     daemon = make_daemon(arguments=OVER_NFS).start()
     cfs.write(daemon.path("f"), b"kept")

@@ -17,6 +17,7 @@
 #include "clients/cluster/node/ssh_node.h"
 #include "clients/cluster/node/system_node.h"
 #include "clients/cluster/node/token_join_endpoint.h"
+#include "clients/instance/selection.h"
 #include "clients/terminal/output.h"
 
 namespace cfsgate::clients {
@@ -68,8 +69,13 @@ public:
         if (count > 0) task(0);
     }
 
-    Result<std::unique_ptr<HeldLock>> lock_host() override { return lock_membership(); }
+    Result<std::unique_ptr<HeldLock>> lock_host() override {
+        // Changes of membership link files of the host, such as SSH keys, into the mount.
+        CFSGATE_TRY(check_has_mount(arguments_));
+        return lock_membership();
+    }
     Result<std::unique_ptr<HeldLock>> lock_cluster(const std::string& name) override {
+        CFSGATE_TRY(check_has_mount(arguments_));
         return ClusterLock::hold(arguments_.control, arguments_.mount, name);
     }
 

@@ -22,6 +22,7 @@
 #include "clients/host/corosync_settings.h"
 #include "clients/host/host_names.h"
 #include "clients/instance/control_client.h"
+#include "clients/instance/selection.h"
 #include "clients/instance/status_client.h"
 #include "store/base/base64.h"
 #include "store/base/files.h"
@@ -110,9 +111,11 @@ public:
     }
 
     Result<std::string> perform(const NodeOperation& operation) override {
-        const TreeActions tree_actions(tree(), [this](const std::string& name) {
-            return ClusterLock::hold(arguments_.control, arguments_.mount, name);
-        });
+        const TreeActions tree_actions(
+            tree(), [this](const std::string& name) -> Result<std::unique_ptr<HeldLock>> {
+                CFSGATE_TRY(check_has_mount(arguments_));
+                return ClusterLock::hold(arguments_.control, arguments_.mount, name);
+            });
         return std::visit(
             [&]<class T>(const T& task) -> Result<std::string> {
                 if constexpr (std::invocable<TreeActions, const T&>) {

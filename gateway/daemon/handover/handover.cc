@@ -42,6 +42,15 @@ void limit_forced_exit() {
     ::alarm(kSeconds);
 }
 
+/// A daemon without a mount has no claim to the mount point, which another daemon may be using.
+Status unmount_own_loopback(const FileSystem& files, const HandoverOptions& options) {
+    const MountTable table = CFSGATE_TRY(read_mount_table());
+    const MountEntry* const mount =
+        find_mount(table, to_mount_point(options.mount_point).value_or(""));
+    if (mount == nullptr || !can_resume(files, *mount)) return {};
+    return unmount_former_loopback(options.mount_point, options.log);
+}
+
 }  // namespace
 
 Handover::Handover(std::vector<std::string> arguments)
@@ -79,8 +88,15 @@ void Handover::state_locked() { notify(handover::StateLocked{}); }
 
 Status Handover::mount(FileSystem& files, Version first,
                        const std::shared_ptr<nfs::HandleGenerations>& generations, Prober& prober) {
-    CFSGATE_TRY(options_.over_nfs ? mount_over_nfs(files, generations, prober)
-                                  : mount_over_fuse(files, first, prober));
+    if (options_.mount_type != MountType::Fuse && state().inherits_mount()) {
+        options_.log->warn("mount-type has changed; aborting the FUSE mount");
+        notify(handover::ResumeFailed{.permanent = true});
+    }
+    switch (options_.mount_type) {
+        case MountType::Fuse: CFSGATE_TRY(mount_over_fuse(files, first, prober)); break;
+        case MountType::Nfs: CFSGATE_TRY(mount_over_nfs(files, generations, prober)); break;
+        case MountType::None: CFSGATE_TRY(unmount_own_loopback(files, options_)); break;
+    }
     former_loopbacks_ = refuse_former_loopback_mounts(files, options_.log);
     return {};
 }
@@ -115,10 +131,6 @@ Status Handover::mount_over_fuse(FileSystem& files, Version first, Prober& probe
 Status Handover::mount_over_nfs(FileSystem& files,
                                 const std::shared_ptr<nfs::HandleGenerations>& generations,
                                 Prober& prober) {
-    if (state().inherits_mount()) {
-        options_.log->warn("mount-type has changed; aborting the FUSE mount");
-        notify(handover::ResumeFailed{.permanent = true});
-    }
     auto opened = CFSGATE_TRY(LoopbackMount::open(
         files, {options_.mount_point, options_.deadline, generations}, prober, options_.log));
     mount_point_ = opened->mount_point();
@@ -137,7 +149,11 @@ void Handover::end_start(bool succeeded) {
 
 int Handover::serve() {
     notify(handover::ServingBegan{});
-    return loopback_ ? loopback_->serve() : mount_->serve();
+    if (loopback_) return loopback_->serve();
+    if (mount_) return mount_->serve();
+    while (sleep_(std::chrono::hours(24))) {
+    }
+    return 0;
 }
 
 void Handover::begin_shutdown() { notify(handover::ShutdownBegan{}); }
@@ -156,7 +172,7 @@ void Handover::request_stop(bool restart) {
     }
     notify(handover::StopRequested{.restart = restart,
                                    .successor = for_successor_.device.valid(),
-                                   .over_nfs = options_.over_nfs});
+                                   .over_nfs = options_.mount_type == MountType::Nfs});
 }
 
 void Handover::exit_by_force(const char* reason) {
@@ -254,9 +270,8 @@ void Handover::arm(std::optional<Worker>& timer, const char* name, handover::Dur
 }
 
 Status Handover::request_mount() {
-    inherited_ = CFSGATE_TRY(
-        ask_for_place(options_.pid_file, options_.over_nfs ? Succession::Nfs : Succession::Fuse));
-    if (options_.over_nfs) return {};
+    inherited_ = CFSGATE_TRY(ask_for_place(options_.pid_file, options_.mount_type));
+    if (options_.mount_type != MountType::Fuse) return {};
     return dispatch(handover::MountReceived{fuse::unserved_for(inherited_)});
 }
 

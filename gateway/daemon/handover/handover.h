@@ -15,6 +15,7 @@
 #include "gateway/daemon/handover/descriptor_store.h"
 #include "gateway/daemon/handover/loopback_mount.h"
 #include "gateway/daemon/handover/machine.h"
+#include "gateway/daemon/handover/mount_type.h"
 #include "gateway/daemon/handover/previous_program.h"
 #include "gateway/daemon/probe.h"
 #include "gateway/fuse/mount.h"
@@ -27,7 +28,7 @@ namespace cfsgate::gateway::daemon {
 
 struct HandoverOptions {
     std::string mount_point;
-    bool over_nfs = false;
+    MountType mount_type = MountType::Fuse;
     std::chrono::milliseconds deadline{};  ///< of a change over NFS
     Ports export_ports;                    ///< that local mounts of the export may use
     std::string pid_file;
@@ -65,12 +66,14 @@ public:
     Status host_checked();
     void state_locked();
     /// Resumes the inherited mount, or creates one. `first`: the tree's version when it was opened.
+    /// With MountType::None, it only removes the mount that this store had before.
     /// Borrows `files` until close_mount().
     Status mount(FileSystem& files, Version first,
                  const std::shared_ptr<nfs::HandleGenerations>& generations, Prober& prober)
         CFSGATE_EXCLUDES(stop_mutex_);
     void end_start(bool succeeded);
-    /// Serves the mount until it is stopped or lost. Returns 0 or a positive errno.
+    /// Serves the mount until it is stopped or lost. Returns 0 or a positive errno. Without a
+    /// mount, it waits for a stop request.
     int serve();
 
     // --- Shutdown, in this order ---
@@ -91,7 +94,7 @@ public:
     /// A copy of the machine, for its queries.
     handover::Machine state() const CFSGATE_EXCLUDES(machine_mutex_);
 
-    /// Between a successful mount() and close_mount(), exactly one of these is not null.
+    /// Between a successful mount() and close_mount(), the one for the mount type is not null.
     const fuse::Mount* session() const { return mount_.get(); }
     const LoopbackMount* loopback() const { return loopback_.get(); }
     /// With symbolic links resolved; empty before mount().

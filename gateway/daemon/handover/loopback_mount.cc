@@ -44,12 +44,6 @@ std::uint16_t server_port_of(const MountEntry& mount) {
     return leading_number<std::uint16_t>(mount.options.substr(at + kOption.size())).value_or(0);
 }
 
-bool can_resume(const FileSystem& files, const MountEntry& mount) {
-    if (!is_loopback_mount(mount)) return false;
-    const auto id = leading_number(mount.source.substr(kLoopbackHostPrefix.size()), 16).value_or(0);
-    return id == files.id() || files.was_id(id);
-}
-
 /// Starts a paused server on the first free port of a range.
 Result<std::unique_ptr<nfs::Server>> start_loopback_server(FileSystem& files, std::uint16_t first,
                                                            std::uint16_t last,
@@ -150,6 +144,12 @@ std::jthread refuse_in_background(const ServerFilter& is_wanted, const Logger& l
 bool is_loopback_mount(const MountEntry& mount) {
     return mount.type == "nfs" && mount.source.starts_with(kLoopbackHostPrefix) &&
            mount.options.ends_with(",addr=127.0.0.1");
+}
+
+bool can_resume(const FileSystem& files, const MountEntry& mount) {
+    if (!is_loopback_mount(mount)) return false;
+    const auto id = leading_number(mount.source.substr(kLoopbackHostPrefix.size()), 16).value_or(0);
+    return id == files.id() || files.was_id(id);
 }
 
 bool has_server(const MountEntry& mount) {

@@ -22,6 +22,8 @@ namespace cfsgate::gateway::daemon {
 
 /// Whether a daemon, this one or another, has created this mount as a LoopbackMount.
 bool is_loopback_mount(const MountEntry& mount);
+/// Whether it is a LoopbackMount of this store.
+bool can_resume(const FileSystem& files, const MountEntry& mount);
 /// Whether a process listens on the port of a loopback mount.
 bool has_server(const MountEntry& mount);
 

@@ -67,7 +67,7 @@ Status check_mount_of_running(const std::string& pid_file) {
     return fail(place.error().code, place.error().detail + "; cannot hand over the mount");
 }
 
-Result<fuse::MountDescriptors> ask_for_place(const std::string& pid_file, Succession succession) {
+Result<fuse::MountDescriptors> ask_for_place(const std::string& pid_file, MountType type) {
     RunningDaemon running = CFSGATE_TRY(find_running(pid_file));
     const std::string id = std::to_string(running.id);
     const std::string environment =
@@ -77,7 +77,7 @@ Result<fuse::MountDescriptors> ask_for_place(const std::string& pid_file, Succes
                     "the running daemon is managed by systemd; replace it with systemctl restart");
     }
     const bool has_fuse = running.mount.device.valid() && running.mount.memory.valid();
-    if (has_fuse != (succession == Succession::Fuse)) {
+    if (has_fuse != (type == MountType::Fuse)) {
         return fail(Errno::NotSupported,
                     "process " + id +
                         " does not support mount handover with this mount-type; stop it first");

@@ -9,16 +9,14 @@
 #include <string>
 #include <vector>
 
+#include "gateway/daemon/handover/mount_type.h"
 #include "gateway/fuse/mount.h"
 
 namespace cfsgate::gateway::daemon {
 
-/// The kind of mount that the new process expects. An NFS mount has no descriptors.
-enum class Succession : std::uint8_t { Fuse, Nfs };
-
 /// Copies the mount of a running daemon and asks it to leave its place. Errors: NotFound if no such daemon runs there;
 /// NotSupported for one of a release that did it otherwise, or of a unit of systemd, which would start it again; what the system says. It goes on then.
-Result<fuse::MountDescriptors> ask_for_place(const std::string& pid_file, Succession succession);
+Result<fuse::MountDescriptors> ask_for_place(const std::string& pid_file, MountType type);
 
 /// Whether this program could go on with the mount of that daemon; also if there is none. Changes nothing.
 /// Errors: NotSupported.

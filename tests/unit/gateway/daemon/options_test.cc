@@ -252,6 +252,14 @@ TEST_F(OptionsTest, ABrokenFileIsReportedUnderTheNamePmxcfsToo) {
     EXPECT_NE(exit.error.find("mount-type: invalid value 'nsf'"), std::string::npos);
 }
 
+TEST_F(OptionsTest, ProxmoxVeIsNeverServedWithoutAMount) {
+    write_config("mount-type = none\n");
+    EXPECT_EQ(accept({}).mount_type, MountType::None);
+    EXPECT_EQ(accept({}).ipc, "");
+    for (const EarlyExit& exit : {refuse({}, "/usr/bin/pmxcfs"), refuse({"--ipc", "on"})})
+        EXPECT_NE(exit.error.find("cannot use none in place of pmxcfs"), std::string::npos);
+}
+
 TEST_F(OptionsTest, AKeyBelowASectionIsToldWhereItBelongs) {
     write_config("[backup]\nkeep = 3\ndeadline = 20\n");
     EXPECT_EQ(refuse({}).error,
