@@ -7,6 +7,8 @@ packages_to_build="cmake g++ libboost-dev libboost-program-options-dev libcmap-d
     libspdlog-dev libsqlite3-dev libssl-dev libsystemd-dev libtirpc-dev libvotequorum-dev libzstd-dev ninja-build
     nlohmann-json3-dev node-diff pkg-config rpcsvc-proto"
 packages_to_run="fuse3 mount"
+# The container in the README's tour.
+packages_for_tour="bubblewrap"
 # scripts/package.
 packages_to_package="dpkg-dev file git gzip python3"
 # scripts/repository.
@@ -14,7 +16,8 @@ packages_to_publish="apt-utils gpg gpg-agent"
 # The default tier: its frameworks, the checks, and the tools whose behaviour on the mount it tests.
 packages_to_test="ansible-core btrfs-progs clang-format-22 corosync corosync-qdevice corosync-qnetd curl e2fsprogs ed git
     groff-base iproute2 libgmock-dev libgtest-dev libqb-dev nano openssl patch procps
-    python3 python3-pytest rrdcached rrdtool rsync sqlite3 strace sudo tzdata unzip util-linux vim"
+    python3 python3-pytest rrdcached rrdtool rsync sqlite3 strace sudo tzdata unzip util-linux vim
+    $packages_for_tour"
 # Every other tier: the browser, SSH, guest kernels and real hosts.
 packages_for_further_tiers="chromium chromium-driver dropbear-bin mmdebstrap nfs-common openssh-client patchelf
     prometheus systemd-container user-mode-linux"

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """scripts/run: starts a daemon on directories of the caller's choice, and ends it."""
+import json
 import os
 import re
 import socket
@@ -8,6 +9,7 @@ import tempfile
 import pytest
 
 import cfs
+from harness.containers import RESTRICTED
 
 SCRIPT = os.path.join(os.path.dirname(os.path.dirname(cfs.HERE)), "scripts", "run")
 
@@ -15,13 +17,14 @@ SCRIPT = os.path.join(os.path.dirname(os.path.dirname(cfs.HERE)), "scripts", "ru
 class Place:
     """A state directory and a mount point, and the script on them."""
 
-    def __init__(self, base, name):
+    def __init__(self, base, name, restricted):
+        self.prefix = RESTRICTED if restricted else []
         self.state = os.path.join(base, f"{name}-state")
         self.mount = os.path.join(base, f"{name}-mount")
 
     def run(self, *arguments, code=0):
-        done = cfs.run(SCRIPT, "--build", cfs.build_directory(), "--state", self.state, *arguments,
-                       timeout=60)
+        done = cfs.run(*self.prefix, SCRIPT, "--build", cfs.build_directory(), "--state", self.state,
+                       *arguments, timeout=60)
         assert done.returncode == code, f"exit {done.returncode}: {done.stdout}{done.stderr}"
         return done.stdout + done.stderr
 
@@ -42,8 +45,8 @@ def places():
     with tempfile.TemporaryDirectory(prefix="cfs.", dir="/tmp") as base:
         made = []
 
-        def make(name="one"):
-            made.append(Place(base, name))
+        def make(name="one", restricted=False):
+            made.append(Place(base, name, restricted))
             return made[-1]
 
         yield make
@@ -72,7 +75,7 @@ def test_it_returns_when_the_mount_answers_and_stops_cleanly(places):
     said = place.stop()
     assert "stopped" in said
     assert not cfs.mounts_at(place.mount)
-    assert not os.path.exists(f"/proc/{pid}")
+    assert cfs.process_state(pid) in (None, "Z")  # it has exited; reaping it is up to init
     assert not os.path.exists(f"{place.state}.run")
     place.start()
     with open(f"{place.mount}/file") as file:
@@ -167,3 +170,53 @@ def test_a_new_daemon_takes_the_place_of_the_one_that_runs(places):
     old, mount = place.pid(), cfs.mounts_at(place.mount)
     assert f"has replaced process {old}" in place.run("--replace")
     assert place.pid() != old and cfs.mounts_at(place.mount) == mount
+
+
+def follow_suggestions(output):
+    """Runs the printed commands, of which the last stops the daemon, and checks what they print."""
+    commands = output.partition("\nTry next:\n")[2].splitlines()
+    status, listing, write, read, history, undo, stop = (
+        cfs.run("bash", "-c", command, data=b"", check=True).stdout for command in commands)
+    assert ": healthy" in status and "datacenter.cfg" in listing
+    assert (write, read) == ("", "hello\n")
+    assert "create  hello.txt" in history and "undid edit" in undo and "stopped" in stop
+
+
+def test_the_suggestions_work_on_an_imported_tree(places):
+    follow_suggestions(places("it's a").start("--import", os.path.join(cfs.ORIGINAL, "config.db")))
+
+
+@pytest.mark.parametrize("restricted", [False, True])
+def test_the_demonstration_is_healthy_and_can_be_repeated(places, restricted):
+    place = places(restricted=restricted)
+
+    def client(*words, **options):
+        return cfs.cfsgate(*words, "--instance", place.state, check=True, **options).stdout
+
+    first = place.start("--demo")
+    assert ("falling back to --mount-type none" in first) == restricted
+    assert bool(cfs.mounts_at(place.mount)) != restricted
+    assert "has replaced" in place.run("--replace")
+    for link in cfs.VIRTUAL_LINKS:
+        client("ls", json.loads(client("nfs", "stat", "--json", link))["target"])
+    findings = json.loads(client("doctor", "--json"))["findings"]
+    assert [one for one in findings if one["level"] != "ok" and one["check"] != "disk"] == []
+    client("put", "datacenter.cfg", data=b"keyboard: de\n")
+    follow_suggestions(first)
+
+    place.start("--demo")
+    again = place.start("--demo")
+    assert "already running" in again and client("cat", "datacenter.cfg") == "keyboard: de\n"
+    follow_suggestions(again)
+
+
+@pytest.mark.parametrize("options", [[], ["--demo", "--mount-type", "fuse"]])
+def test_a_requested_mount_has_no_fallback(places, options):
+    place = places(restricted=True)
+    assert "falling back" not in place.start(*options, code=1)
+    assert "no daemon" in place.stop()
+
+
+def test_the_demonstration_refuses_an_import(places):
+    place = places(restricted=True)
+    assert "--demo cannot be used" in place.start("--demo", "--import", "config.db", code=2)
