@@ -127,6 +127,9 @@ class Run:
         for name, logs in self.logs.items():
             verdict = "failed" if self.counts[name].failed else "retried"
             print(f"{verdict}: {name}: {', '.join(logs)}")
+        if reason := os.environ.get("CFSGATE_CANNOT_MOUNT"):
+            omitted = sum(one.not_run for one in self.counts.values() if not one.failed)
+            print(f"not run: {omitted} tests that need a mount or a namespace: {reason}")
         by_tier: dict[str, Counts] = collections.defaultdict(Counts)
         for name, entry in self.entries.items():
             if name in self.counts or not is_build(name):

@@ -51,6 +51,8 @@ def _outcome(case: ElementTree.Element) -> Counts:
     if case.find("failure") is not None or case.find("error") is not None:
         return Counts(failed=1)
     if skipped is not None:
+        if skipped.get("message", "").startswith("not run: "):  # the machine cannot mount
+            return Counts(not_run=1)
         expected = skipped.get("type") == "pytest.xfail"
         return Counts(expected_failures=1) if expected else Counts(failed=1)
     return Counts(not_run=1) if case.get("status") == "notrun" else Counts(passed=1)

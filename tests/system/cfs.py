@@ -25,7 +25,7 @@ import threading
 import time
 import traceback
 
-from harness import tiers
+from harness import prerequisites, tiers
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 DATA = os.path.join(os.path.dirname(HERE), "data")
@@ -82,6 +82,8 @@ def sanitized():
 
 def run(*command, timeout=30, check=False, data=None, **options):
     """Runs a command to its end; text output. Bytes in `data` go to its standard input."""
+    if command[0] in ("mount", "unshare", "losetup"):
+        prerequisites.before_mounting()
     done = subprocess.run([str(part) for part in command], input=data, timeout=timeout,
                           stdout=subprocess.PIPE, stderr=subprocess.PIPE, **options)
     done.stdout = done.stdout.decode(errors="replace")
@@ -172,6 +174,8 @@ def abort_all():
 class Daemon:
     """cfsgated in the foreground on directories of its own."""
 
+    mounts = True
+
     def __init__(self, node_name="pve1", arguments=(), environment=None, state=None, local=True,
                  nfs=False):
         self.base = tempfile.mkdtemp(prefix="cfs.", dir="/tmp")
@@ -239,6 +243,8 @@ class Daemon:
 
     def spawn(self, name=None):
         """Starts the process and does not wait."""
+        if self.mounts:
+            prerequisites.before_mounting()
         command, environment, passed = self.command(name), self.full_environment(), ()
         if self.keeper is not None:
             command, passed = self.keeper.pass_to(command, environment)
@@ -424,7 +430,11 @@ class Daemon:
         shutil.rmtree(self.base, ignore_errors=True)
 
     def __enter__(self):
-        return self.start()
+        try:
+            return self.start()
+        except BaseException:
+            self.remove()
+            raise
 
     def __exit__(self, kind, value, trace):
         try:

@@ -19,6 +19,7 @@ import sys
 
 import cfs
 import ha_agents
+from harness import prerequisites
 
 REPOSITORY = os.path.dirname(os.path.dirname(cfs.HERE))
 sys.path.insert(0, os.path.join(REPOSITORY, "scripts", "lib"))
@@ -47,6 +48,7 @@ class Cluster(cluster_lab.Cluster):
     """
 
     def __init__(self, count=3, daemon=(), agents=True, **options):
+        prerequisites.before_mounting()
         self.with_agents = agents
         self.agents = {}
         daemon_command = options.pop("daemon_command", None)

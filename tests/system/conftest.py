@@ -29,8 +29,9 @@ def pytest_configure(config):
 
 
 def pytest_collection_modifyitems(config, items):
-    for item in items:
-        item.add_marker(pytest.mark.needs(prerequisites.mounts))
+    if not prerequisites.CANNOT_MOUNT:
+        for item in items:
+            item.add_marker(pytest.mark.needs(prerequisites.mounts))
     if config.option.collectonly:
         return
     for name in ("cfsgated", "cfsgate"):

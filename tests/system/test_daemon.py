@@ -14,6 +14,7 @@ import time
 import pytest
 
 import cfs
+from harness import prerequisites
 
 pytestmark = [pytest.mark.lane("alone"), pytest.mark.sanitizers("asan")]
 
@@ -97,6 +98,7 @@ def test_in_the_places_and_under_the_name_of_the_original(links, tmp_path):
 
 # --- Start ---
 
+@pytest.mark.needs(prerequisites.mounts)
 def test_in_the_background_the_parent_ends_when_the_mount_answers(make_daemon):
     daemon = make_daemon()
     command = [part for part in daemon.command() if part != "--foreground"]
@@ -511,6 +513,7 @@ def test_sigterm_directly_after_the_start(make_daemon):
     daemon.stop()
 
 
+@pytest.mark.needs(prerequisites.mounts)
 def test_it_ends_although_its_log_hangs(make_daemon):
     daemon = make_daemon()
     reader, writer = os.pipe()

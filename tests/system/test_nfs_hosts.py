@@ -12,6 +12,7 @@ import pytest
 
 import cfs
 import nfs_rpc
+from harness import prerequisites
 from nfs_rpc import (ACCES, AUTH_NONE, NOENT, OK, READ, ROFS, TOOWEAK, Connection, RpcError, as_root, attributes_to_set,
                      auth_sys)
 from nfs_tree import BY_HANDLE, PATHS, USERS, WWW_DATA, become, fill, nfs_port, read_as, told
@@ -22,6 +23,7 @@ class Namespace:
     numbers = itertools.count()
 
     def __init__(self):
+        prerequisites.before_mounting()
         self.name = f"cfs{os.getpid()}-{next(self.numbers)}"
         cfs.run("ip", "netns", "add", self.name, check=True)
         self.run("ip", "link", "set", "lo", "up")

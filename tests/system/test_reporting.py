@@ -11,6 +11,7 @@ import pytest
 
 import cfs
 from harness import checkout
+from harness.containers import RESTRICTED
 from harness.tiers import OPTIONAL
 
 pytestmark = pytest.mark.long
@@ -91,6 +92,29 @@ def test_other_tiers_are_counted_as_not_run(project):
     assert "scripts/test --long" in project.output and "\n1 passed, 0 failed\n" in project.output
     code, rows = project.run(tests, tiers="long")
     assert (code, rows["default"], rows["long"]) == (0, (0, 0, 0, 0, 2), (2, 0, 0, 0, 0))
+
+
+def test_only_an_accepted_lack_of_mounts_counts_as_not_run(project, monkeypatch):
+    tests = """
+        from harness import prerequisites
+        def test_plain(): pass
+        def test_fixture(daemon): assert False
+        @pytest.mark.needs(prerequisites.mounts)
+        def test_marker(): assert False
+    """
+    monkeypatch.setenv("CFSGATE_CANNOT_MOUNT", "no device")
+    code, rows = project.run(tests, tiers="default,long")
+    assert (code, rows["default"]) == (0, (1, 0, 0, 0, 2))
+    assert "not run: 2 tests that need a mount or a namespace: no device" in project.output
+    assert "incomplete" in project.listing().stdout
+    code, rows = project.run("def test_it(): pytest.skip('not run: another reason')")
+    assert (code, rows["default"]) == (1, (0, 1, 0, 0, 0))
+
+
+def test_ci_fails_on_a_machine_that_cannot_mount(tmp_path):
+    checkout.copy(tmp_path, ".ci", "scripts")
+    done = cfs.run(*RESTRICTED, tmp_path / ".ci/run")
+    assert (done.returncode, done.stdout) == (1, "") and "cannot mount" in done.stderr
 
 
 def test_each_tier_runs_only_its_own_entries_and_the_builds_that_they_require(project):

@@ -9,6 +9,7 @@ import tempfile
 import pytest
 
 import cfs
+from harness import prerequisites
 from harness.containers import RESTRICTED
 
 SCRIPT = os.path.join(os.path.dirname(os.path.dirname(cfs.HERE)), "scripts", "run")
@@ -29,6 +30,8 @@ class Place:
         return done.stdout + done.stderr
 
     def start(self, *arguments, **options):
+        if not self.prefix:
+            prerequisites.before_mounting()
         return self.run("--mount", self.mount, *arguments, **options)
 
     def stop(self):

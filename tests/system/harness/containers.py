@@ -11,6 +11,8 @@ RESTRICTED = ["setpriv", "--bounding-set", "-sys_admin", "--inh-caps", "-sys_adm
 class UnmountedDaemon(cfs.Daemon):
     """A daemon with `mount-type = none` and an NFS export, which has no right to mount."""
 
+    mounts = False
+
     def __init__(self, **options):
         super().__init__(nfs=True, **options)
 

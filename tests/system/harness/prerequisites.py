@@ -3,8 +3,21 @@
 import os
 import shutil
 
+# Why this machine cannot mount. scripts/test sets it if it accepts that.
+CANNOT_MOUNT = os.environ.get("CFSGATE_CANNOT_MOUNT")
+# scripts/lib/tier_summary.py looks for the beginning.
+NOT_RUN = f"not run: this machine cannot mount ({CANNOT_MOUNT})"
+
+
+def before_mounting():
+    """Call it before a mount or a new namespace. Under CANNOT_MOUNT, the test is not run."""
+    if CANNOT_MOUNT:
+        import pytest  # Benchmarks use the harness without it.
+        pytest.skip(NOT_RUN)
+
 
 def mounts():
+    before_mounting()
     if os.geteuid() != 0:
         return "root privileges, to mount file systems"
     return None if os.path.exists("/dev/fuse") else "/dev/fuse"

@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A pytest plugin: selects tests by tier, and makes every selected test either pass or fail."""
+"""A pytest plugin: selects tests by tier, and makes every selected test either pass or fail.
+
+The only exception is prerequisites.before_mounting().
+"""
 import pytest
 
 import cfs
-from harness import tiers
+from harness import prerequisites, tiers
 
 MARKERS = {
     **tiers.OPTIONAL,
@@ -49,6 +52,8 @@ def pytest_runtest_setup(item):
 
 def _fail_if_skipped(report):
     if report.skipped and not hasattr(report, "wasxfail"):
+        if prerequisites.CANNOT_MOUNT and report.longrepr[-1].endswith(prerequisites.NOT_RUN):
+            return
         report.outcome = "failed"
         report.longrepr = f"a selected test must not skip: {report.longrepr[-1]}"
 

@@ -15,6 +15,8 @@ STORE = "/var/lib/cfsgate-shadow"
 class Shadow(cfs.Daemon):
     """`source` is pmxcfs's directory, and `state` the shadow's store."""
 
+    mounts = False
+
     def __init__(self, state=None):
         super().__init__(state=state)
         self.source = os.path.join(self.base, "pmxcfs")
