@@ -9,6 +9,7 @@ import struct
 import pytest
 
 import cfs
+import cluster
 import nfs_rpc
 from harness import mirrors
 from harness.containers import RESTRICTED, UnmountedDaemon
@@ -113,3 +114,19 @@ def test_a_restart_with_the_new_setting_removes_the_inherited_mount(make_daemon)
     cfs.wait_for(lambda: "serves without a mount" in daemon.log(), "the start", 30)
     assert not cfs.mounts_at(daemon.mount) and daemon.get("file") == b"kept"
     daemon.stop()
+
+
+@pytest.mark.long
+def test_a_member_without_a_mount_replicates():
+    with cluster.Cluster(2, agents=False) as ring:
+        def client(*words, **options):
+            return ring[2].exec(cfs.program("cfsgate"), *words, **options)
+
+        ring[1].start_daemon()
+        ring[2].start_daemon("--mount-type", "none", wait=False)
+        cfs.wait_for(lambda: client("nfs", "put", "file", input="x").returncode == 0, "a save", 60)
+        cfs.wait_for(lambda: ring[1].exec("cat", "/etc/pve/file").stdout == "x", "replication", 30)
+        for command in (["votes", "n1", "2"], ["leave"]):
+            done = client("cluster", *command)
+            assert done.returncode == 1 and "needs the mount" in done.stdout, done.stdout
+        assert os.listdir(ring[2].tree) == []
