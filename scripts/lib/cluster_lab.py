@@ -410,6 +410,8 @@ class Cluster:
     however that ends; else they stay until down(), and load() finds them by their directory.
     """
 
+    node_class = Node
+
     def __init__(self, count=3, daemon_command=(), directory=None, ephemeral=True, **options):
         unknown = set(options) - set(DEFAULTS)
         if unknown:
@@ -425,7 +427,7 @@ class Cluster:
         self.switch = None
         self._lifeline = os.pipe() if ephemeral else None
         numbers = list(range(1, count + 1)) + ([QNETD] if self.options["qdevice"] else [])
-        self.all = {number: Node(self, number) for number in numbers}
+        self.all = {number: self.node_class(self, number) for number in numbers}
 
     def __enter__(self):
         try:
@@ -524,7 +526,7 @@ class Cluster:
         """One more node: all get a corosync.conf with it and of the next version, running
         corosyncs read it, and it starts with an empty disk."""
         number = max(node.number for node in self.nodes) + 1
-        node = self.all[number] = Node(self, number)
+        node = self.all[number] = self.node_class(self, number)
         self.config_version += 1
         for other in self.nodes:
             if other.on():

@@ -16,7 +16,7 @@ import time
 
 import report
 import servers
-from servers import cfs, cluster_lab, say, wait_for
+from servers import cfs, cluster, say, wait_for
 
 from harness.clusters import start_cluster
 from harness.mirrors import Inotify, files_in
@@ -93,8 +93,8 @@ def main():
     servers.check_options(options)
     os.environ["CFSGATE_BUILD"] = options.build
     text = report.Report(options, "Mirrors")
-    with cluster_lab.Cluster(3, [f"{options.build}/gateway/cfsgated", "--foreground"],
-                             tempfile.mkdtemp(prefix="ring-", dir=options.directory)) as ring:
+    directory = tempfile.mkdtemp(prefix="ring-", dir=options.directory)
+    with cluster.Cluster(3, directory=directory) as ring:
         start_cluster(ring)
         results = measure(options, ring)
     text.raw["mirrors"] = {str(files): figures for files, figures in results.items()}

@@ -54,12 +54,15 @@ def arguments():
 
 # --- Rings ---
 
-class Ring(cluster_lab.Cluster):
+class Ring(servers.cluster.Cluster):
+    """Without HA heartbeats, which the baseline cannot serve."""
+
     def __init__(self, name, options, count):
         command = {ORIGINAL: cluster_lab.forking(options.peer),
                    EMPTY_DURABLE: [*servers.command_of(EMPTY_DURABLE, options), "ordered"]}.get(
                        name, [f"{options.build}/gateway/cfsgated", "--foreground", "--nfs", "off"])
-        super().__init__(count, command, tempfile.mkdtemp(prefix="ring-", dir=options.directory),
+        super().__init__(count, daemon_command=command, agents=False,
+                         directory=tempfile.mkdtemp(prefix="ring-", dir=options.directory),
                          transport=options.transport, quick=False,
                          name=f"bench-{name}")
         self.kind = name

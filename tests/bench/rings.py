@@ -9,7 +9,7 @@ import tempfile
 import time
 
 import ipc
-from servers import cfs, cluster_lab, wait_for
+from servers import cfs, cluster, cluster_lab, wait_for
 
 PMXCFS = "pmxcfs"
 MEMBER = os.path.join(os.path.dirname(os.path.abspath(__file__)), "member.py")
@@ -69,10 +69,11 @@ def await_members(ring):
 
 
 @contextlib.contextmanager
-def running_ring(options, command, count, guests, prepare=lambda node: None):
+def running_ring(options, command, count, guests, prepare=lambda node: None, agents=False):
     """`command` runs on `count` nodes. `prepare` is called for each before its daemon starts."""
     directory = tempfile.mkdtemp(prefix="ring-", dir=options.directory)
-    with cluster_lab.Cluster(count, command, directory, quick=False, token=3000) as ring:
+    with cluster.Cluster(count, daemon_command=command, directory=directory, agents=agents,
+                         quick=False, token=3000) as ring:
         database = os.path.join(ring.directory, "config.db")
         write_cluster_database(database, ring, guests)
         for node in ring.nodes:

@@ -23,6 +23,7 @@ sys.path[:0] = [os.path.join(REPOSITORY, "scripts", "lib"),
                 os.path.join(REPOSITORY, "tests", "system")]
 
 import cfs  # noqa: E402  pylint: disable=wrong-import-position
+import cluster  # noqa: E402  pylint: disable=wrong-import-position
 import cluster_lab  # noqa: E402  pylint: disable=wrong-import-position
 from cluster_lab import wait_for  # noqa: E402,F401  pylint: disable=wrong-import-position
 
@@ -104,11 +105,12 @@ class Subject:
 
 # --- Servers on one node ---
 
-class Box(cluster_lab.Cluster):
-    """One node without corosync; its state below `directory`."""
+class Box(cluster.Cluster):
+    """One node without corosync or HA; its state below `directory`."""
 
     def __init__(self, directory, command):
-        super().__init__(1, command, tempfile.mkdtemp(prefix="box-", dir=directory))
+        super().__init__(1, daemon_command=command, agents=False,
+                         directory=tempfile.mkdtemp(prefix="box-", dir=directory))
         self.node = self[1]
 
     def up(self):

@@ -16,6 +16,7 @@ import mmap
 import os
 import pwd
 import select
+import shlex
 import shutil
 import signal
 import socket
@@ -26,6 +27,7 @@ import time
 import traceback
 
 from harness import prerequisites, tiers
+from harness.node import Node
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 DATA = os.path.join(os.path.dirname(HERE), "data")
@@ -171,7 +173,7 @@ def abort_all():
 
 # --- The daemon ---
 
-class Daemon:
+class Daemon(Node):
     """cfsgated in the foreground on directories of its own."""
 
     mounts = True
@@ -379,6 +381,16 @@ class Daemon:
         return cfsgate(command, "--control", self.control, "--state", self.state, "--mount",
                        self.mount, *arguments, data=data, timeout=timeout, check=check)
 
+    def cfsgate(self, *words, check=True):
+        return self.client(*words, check=check)
+
+    def shell(self, script, data=""):
+        wrapper = os.path.join(self.base, "cfsgate")
+        if not os.path.exists(wrapper):
+            options = shlex.join(["--control", self.control, "--state", str(self.state), "--mount", self.mount])
+            write(wrapper, f'#!/bin/sh\nexec {shlex.quote(program("cfsgate"))} "$@" {options}\n'.encode(), mode=0o755)
+        return run("bash", "-ec", f"PATH={self.base}:$PATH; {script}", data=data.encode())
+
     def put(self, path, data):
         """Writes a file of the tree through the control socket, past the mount."""
         return self.client("put", path, data=data)
@@ -398,9 +410,6 @@ class Daemon:
 
     def get(self, path):
         return base64.b64decode(self.request("get", path=path)["data"])
-
-    def status(self):
-        return json.loads(self.client("status", "--json").stdout)
 
     def wait_for_checkpoint(self):
         """Until tree.mdb has all that was changed so far."""

@@ -14,12 +14,16 @@ their longest gap is reported, and it fails if a host would have been fenced.
 import contextlib
 import glob
 import os
+import pathlib
+import re
+import shlex
 import signal
 import sys
 
 import cfs
 import ha_agents
-from harness import prerequisites
+from harness import node as interface
+from harness import packaged, prerequisites
 
 REPOSITORY = os.path.dirname(os.path.dirname(cfs.HERE))
 sys.path.insert(0, os.path.join(REPOSITORY, "scripts", "lib"))
@@ -29,6 +33,7 @@ import cluster_lab  # noqa: E402
 from cluster_lab import DISK, QNETD, LabError, Process, forking, wait_for  # noqa: E402,F401
 
 
+SANITIZER_REPORT = re.compile(r"(?:(?:ERROR|WARNING): \w+Sanitizer|: runtime error:).{0,8000}", re.DOTALL)
 ha_reports = []  # a line for each cluster that was up, for the end of the run
 
 
@@ -40,15 +45,41 @@ def why_not():
     return f"missing packages: {' '.join(missing)}" if missing else None
 
 
+class Node(cluster_lab.Node, interface.Node):
+    """Commands return their standard error as part of their output."""
+
+    def boot(self):
+        super().boot()
+        self.apply_settings()
+
+    def apply_settings(self):
+        if self.cluster.settings:
+            packaged.configure(self, self.cluster.settings)
+            packaged.receive_audit_log(self)
+
+    def shell(self, script, data=""):
+        directory = shlex.quote(os.path.dirname(cfs.program("cfsgate")))
+        return self.exec("bash", "-ec", f"PATH={directory}:$PATH; {script}", input=data, timeout=200)
+
+    def cfsgate(self, *words, check=True):
+        return interface.checked(self.exec(cfs.program("cfsgate"), *words), check)
+
+    def read(self, path):
+        return pathlib.Path(self.tree, path).read_text()
+
+
 class Cluster(cluster_lab.Cluster):
     """`daemon`: further arguments of cfsgated. `agents`: whether the stand-in for the high-availability
-    services runs. Options of corosync as in cluster_lab.DEFAULTS.
+    services runs. `settings`: the daemons' defaults. Options of corosync as in cluster_lab.DEFAULTS.
 
     While it is up it is in cfs.live: a failed test shows its logs, and one that hangs loses it.
     """
 
-    def __init__(self, count=3, daemon=(), agents=True, **options):
+    node_class = Node
+
+    def __init__(self, count=3, daemon=(), agents=True, settings=None, **options):
         prerequisites.before_mounting()
+        self.settings = settings
         self.with_agents = agents
         self.agents = {}
         daemon_command = options.pop("daemon_command", None)
@@ -81,10 +112,17 @@ class Cluster(cluster_lab.Cluster):
 
     def __exit__(self, kind, error, trace):
         verdict = ha_agents.judge(self.agents_said())
+        reports = self.sanitizer_reports()
         super().__exit__(kind, error, trace)
+        assert not reports, reports
         if verdict.where:
             ha_reports.append(f"longest gap of a lock {verdict.longest_gap:.1f} s ({verdict.where})")
         assert kind or not verdict.problems, verdict.problems
+
+    def sanitizer_reports(self):
+        """A daemon that fails as it stops would otherwise go unnoticed."""
+        found = (SANITIZER_REPORT.search(node.log("daemon", sys.maxsize)) for node in self.nodes)
+        return "\n".join(report[0] for report in found if report)
 
     def daemon_started(self, node):
         running = self.agents.get(node.number)

@@ -12,16 +12,18 @@ import base64
 import glob
 import hashlib
 import os
-import platform
+import shlex
 import shutil
 import subprocess
 import tempfile
 
+import cfs
 import guest
+from harness import base_image
+from harness.node import Node
 
 KERNEL = "/usr/bin/linux.uml"  # of the same release as the disk
 MODULES = "/usr/lib/uml/modules"
-CODENAME = platform.freedesktop_os_release().get("VERSION_CODENAME", "")  # bookworm, trixie
 CACHE = "/var/tmp"
 DISK_MIB = 2048
 PACKAGES = ["systemd-sysv", "kmod", "procps", "iproute2"]
@@ -74,19 +76,6 @@ def missing():
 
 # --- The disk ---
 
-def _sources():
-    """The mirror of this machine's apt."""
-    done = subprocess.run(
-        ["apt-get", "indextargets", "--format", "$(REPO_URI) $(CODENAME) $(COMPONENT)",
-         "Created-By: Packages"], stdout=subprocess.PIPE, check=True, timeout=60)
-    lines = [line.split() for line in done.stdout.decode().splitlines()]
-    sources = [f"deb {uri} {codename} main" for uri, codename, component in lines
-               if codename == CODENAME and component == "main"]
-    if not sources:
-        raise AssertionError(f"apt of this machine has no archive of its release ({CODENAME})")
-    return sources[0]
-
-
 def _hooks(folder, package):
     """What is done in the new system, whose root is $1."""
     masks = " ".join(MASKED)
@@ -109,7 +98,7 @@ def _recipe(package):
     """All that the disk depends on."""
     depends = subprocess.run(["dpkg-deb", "--field", package, "Depends"], stdout=subprocess.PIPE,
                              check=True, timeout=60).stdout.decode()
-    text = "\n".join([CODENAME, depends, RUNNER, RUNNER_UNIT, str(DISK_MIB), *PACKAGES, *_hooks("", "")])
+    text = "\n".join([base_image.codename(), depends, RUNNER, RUNNER_UNIT, str(DISK_MIB), *PACKAGES, *_hooks("", "")])
     return hashlib.sha256(text.encode()).hexdigest()[:12]
 
 
@@ -125,26 +114,21 @@ def disk(package):
             with open(f"{folder}/{name}", "w") as file:
                 file.write(text)
         root = f"{folder}/root"
-        hooks = [word for hook in _hooks(folder, package) for word in ("--customize-hook", hook)]
-        _run("mmdebstrap", "--mode=root", "--variant=apt", "--skip=cleanup/apt,cleanup/reproducible", "--format=directory",
-             "--include", ",".join(PACKAGES), *hooks, CODENAME, root, _sources(), seconds=1200)
+        base_image.bootstrap(root, PACKAGES, _hooks(folder, package), _run,
+                             "--variant=apt", "--skip=cleanup/apt,cleanup/reproducible")
         image = f"{folder}/image"
-        _run("mke2fs", "-q", "-F", "-t", "ext4", "-d", root, image, f"{DISK_MIB}M", seconds=600)
+        _run("mke2fs", "-q", "-F", "-t", "ext4", "-d", root, image, f"{DISK_MIB}M", timeout=600)
         os.rename(image, path)
     return path
 
 
-def _run(*command, seconds):
-    done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, timeout=seconds, check=False)
-    if done.returncode != 0:
-        text = done.stdout.decode(errors="replace")
-        raise AssertionError(f"{command[0]}: exit {done.returncode}:\n{text[-4000:]}")
+def _run(*command, timeout):
+    cfs.run(*command, stdin=subprocess.DEVNULL, timeout=timeout, check=True)
 
 
 # --- The guest ---
 
-class DebianGuest(guest.Guest):
+class DebianGuest(guest.Guest, Node):
     """`folder` is a directory of the host that the guest sees, writable, at /host."""
 
     boot_seconds_max = 240  # of systemd, on a machine that has other things to do
@@ -164,6 +148,9 @@ class DebianGuest(guest.Guest):
             self.abort()
             raise
         return self
+
+    def shell(self, script, data=""):
+        return self.run(f"printf %s {shlex.quote(data)} | bash -ec {shlex.quote(script)}", timeout=600)
 
     def abort(self):
         super().abort()

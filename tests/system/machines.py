@@ -51,16 +51,21 @@ def why_not():
     return cluster.why_not() or (f"missing packages: {' '.join(missing)}" if missing else None)
 
 
+class Machine(cluster.Node):
+    def cfsgate(self, *words, **options):
+        return run(self, *words, **options)
+
+
 class Machines(cluster.Cluster):
     """`count` hosts; on each runs a daemon in local mode. `pvecm`: a script that stands in for the original's.
     `catch_up`: before its corosync starts, a host asks the others for what it has missed."""
+
+    node_class = Machine
 
     def __init__(self, count, pvecm="", catch_up=False):
         self.pvecm = pvecm
         self.catch_up = catch_up
         super().__init__(count)
-        for node in self.nodes:
-            node.cfsgate = lambda *words, node=node, **options: run(node, *words, **options)
 
     def up(self):
         cfs.live.append(self)
@@ -131,7 +136,7 @@ def run_with(node, act, text, *words):
 
 def status(node):
     """What its daemon says of the cluster; nothing in local mode."""
-    return json.loads(run(node, "status", "--json").stdout)["cluster"]
+    return node.status()["cluster"]
 
 
 def nodes(node):

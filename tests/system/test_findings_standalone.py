@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """The findings of a standalone daemon: each is shown everywhere, and ends as its remedy says."""
+import copy
 import json
 import os
 import resource
 import socket
 import socketserver
 import threading
-import types
 
 import pytest
 
@@ -155,8 +155,8 @@ def test_a_daemon_whose_status_the_client_cannot_read(make_daemon, tmp_path):
                     response.update(changed)
                 self.wfile.write(json.dumps(response).encode() + b"\n")
 
-    other = types.SimpleNamespace(base=tmp_path, control=f"{daemon.base}/proxy", state=daemon.state,
-                                  mount=daemon.mount)
+    other = copy.copy(daemon)
+    other.base, other.control = tmp_path, f"{daemon.base}/proxy"
     with socketserver.ThreadingUnixStreamServer(other.control, Proxy) as server:
         threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
         try:

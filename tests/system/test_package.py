@@ -7,7 +7,6 @@ packages/ in the build directory.
 import json
 import os
 import re
-import shlex
 import shutil
 import sqlite3
 import subprocess
@@ -88,10 +87,6 @@ class Host:
         done = self.guest.run(f"set -e -o pipefail\n{script}", timeout=timeout)
         assert done.returncode == 0, f"{script}: exit {done.returncode}\n{done.stdout}{done.stderr}"
         return done.stdout.strip()
-
-    def run(self, script, data=""):
-        """Returns the CompletedProcess."""
-        return self.guest.run(f"printf %s {shlex.quote(data)} | bash -ec {shlex.quote(script)}", timeout=600)
 
     def fails(self, script):
         return self.guest.run(script, timeout=600).returncode != 0
@@ -357,7 +352,7 @@ def test_a_night_with_the_backup_timer(host, folder):
     host("rm -r /root/backups")
     assert host.fails("systemctl start cfsgate-backup")
     host("mkdir /root/backups")
-    findings.cure(host, "backup-failed", "cfsgate backup-job")
+    findings.cure(host.guest, "backup-failed", "cfsgate backup-job")
 
     host(f"""systemctl stop cfsgated; rm -r {STATE}
         cfsgate recover --key /host/backup.key /root/backups/*.cfsgate; systemctl start cfsgated""")
@@ -525,7 +520,7 @@ def test_an_nfs_mount_does_not_hang_after_the_export_has_left_its_port(host):
     host("sed -i '1i nfs-listen = 127.0.0.2' /etc/cfsgate/cfsgate.conf; systemctl restart cfsgated")
     assert "Input/output error" in read_error(host, "/srv/pve/state", 60)
     host("sed -i '1i nfs-listen = 127.0.0.1' /etc/cfsgate/cfsgate.conf")
-    findings.cure(host, "nfs-mount-stale", "systemctl")
+    findings.cure(host.guest, "nfs-mount-stale", "systemctl")
     for setting, mounted in (("nfs-port = 700", "nfs"), ("nfs = off", "")):
         assert host("cat /srv/pve/state") == "kept"
         host(f"sed -i '/^nfs-port/d' /etc/cfsgate/cfsgate.conf; sed -i '1i {setting}' "
@@ -533,7 +528,7 @@ def test_an_nfs_mount_does_not_hang_after_the_export_has_left_its_port(host):
         for _ in range(2):
             host("systemctl restart cfsgated")
             assert "Input/output error" in read_error(host, "/srv/pve/state", 60)
-        findings.cure(host, "nfs-mount-stale", "systemctl")
+        findings.cure(host.guest, "nfs-mount-stale", "systemctl")
         assert host.mounted("/srv/pve") == mounted
 
 
@@ -544,13 +539,13 @@ def test_a_stopped_mount_unit_is_reported(host):
     cfs.wait_for(lambda: 'id="mount-unit-stopped"' in host("cfsgate metrics"),
                  "the timer brings it into the metric", 120, every=2)
     assert host("journalctl --quiet --unit cfsgate-health.service") == ""
-    assert "nfs-listen" not in host.run("cfsgate status").stdout
-    findings.cure(host, "mount-unit-stopped", "systemctl start '.*'")
+    assert "nfs-listen" not in host.guest.shell("cfsgate status").stdout
+    findings.cure(host.guest, "mount-unit-stopped", "systemctl start '.*'")
     assert host.mounted("/srv/pve") == "nfs"
     host("systemctl stop cfsgated; sed -i '1i nfs-listen = 127.0.0.2' /etc/cfsgate/cfsgate.conf")
     host("systemctl start cfsgated")
     host.await_state("srv-pve.mount", "failed")
-    assert "nfs-listen" in host.run("cfsgate status").stdout
+    assert "nfs-listen" in host.guest.shell("cfsgate status").stdout
 
 
 def test_no_unit_outlives_a_revert_or_a_purge(host):

@@ -70,10 +70,16 @@ def ensure(cache, scratch, run):
     return image
 
 
-def _build(root: pathlib.Path, installed, run):
+def bootstrap(root, installed, hooks, run, *options):
+    """Installs Debian in the directory `root`. Each hook is a script that gets it as $1."""
     # With a mount namespace of its own, an interrupted build leaves no mounts.
-    run("env", f"TMPDIR={root.parent}", "unshare", "--mount", "mmdebstrap", "--mode=root",
-        "--variant=minbase", f"--include={','.join(installed)}", "--dpkgopt=force-unsafe-io",
-        f"--customize-hook={DOWNLOAD}", codename(), root, apt_source(), timeout=1200)
+    run("env", f"TMPDIR={pathlib.Path(root).parent}", "unshare", "--mount", "mmdebstrap",
+        "--mode=root", "--format=directory", f"--include={','.join(installed)}", *options,
+        *(f"--customize-hook={hook}" for hook in hooks), codename(), root, apt_source(),
+        timeout=1200)
+
+
+def _build(root, installed, run):
+    bootstrap(root, installed, [DOWNLOAD], run, "--variant=minbase", "--dpkgopt=force-unsafe-io")
     run("sh", "-c", FINISH, cwd=root, timeout=300)
     return root

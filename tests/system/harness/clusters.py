@@ -4,7 +4,7 @@ import cfs
 
 
 def await_writable(node):
-    cfs.wait_for(lambda: node.exec(cfs.program("cfsgate"), "sync").returncode == 0,
+    cfs.wait_for(lambda: node.cfsgate("sync", check=False).returncode == 0,
                  f"{node.name} can write", 60, every=0.1)
 
 

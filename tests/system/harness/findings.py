@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Checks a finding from its report to its end. A *place* is a cfs.Daemon, a cluster node or a Host.
+"""Checks a finding from its report to its end. A *place* is any harness.node.Node.
 
     findings.cure(node, "trial-pending", "cfsgate confirm")  # runs the remedy's command
     with findings.shown(node, "node-offline", about="n3"):
@@ -9,14 +9,11 @@ scripts/check_docs.py looks for these two calls with each ID.
 """
 import contextlib
 import json
-import os
-import pathlib
 import re
-import shlex
 
 import cfs
 from browser import proof
-from harness.host import Host
+from harness.node import checked
 
 # The daemon cannot know that a client fails to read its response.
 CLIENT_SIDE = {"status-unreadable"}
@@ -30,27 +27,8 @@ until grep '^http://' "$log"; do kill -0 $! || { cat "$log"; exit 1; }; sleep 0.
 rm "$log"; echo $!"""
 
 
-def _attempt(place, script, data=""):
-    """Runs bash where `cfsgate` reaches the daemon of the place. Returns a CompletedProcess."""
-    if isinstance(place, Host) or hasattr(place, "guest"):
-        return place.run(script, data)
-    directory = os.path.dirname(cfs.program("cfsgate"))
-    if hasattr(place, "exec"):
-        return place.exec("bash", "-ec", f"PATH={shlex.quote(directory)}:$PATH; {script}",
-                          input=data, timeout=200)
-    wrapper = pathlib.Path(place.base, "cfsgate")
-    if not wrapper.exists():
-        options = ["--control", place.control, "--state", place.state, "--mount", place.mount]
-        wrapper.write_text(f'#!/bin/sh\nexec {shlex.quote(directory)}/cfsgate "$@" '
-                           f"{shlex.join(options)}\n")
-        wrapper.chmod(0o755)
-    return cfs.run("bash", "-ec", f"PATH={place.base}:$PATH; {script}", data=data.encode())
-
-
 def run(place, script, data=""):
-    done = _attempt(place, script, data)
-    assert done.returncode == 0, f"exit {done.returncode}: {script}\n{done.stdout}{done.stderr}"
-    return done.stdout
+    return checked(place.shell(script, data)).stdout
 
 
 def _matching(listed, name, about):
@@ -59,10 +37,8 @@ def _matching(listed, name, about):
 
 def current(place, name, about=None):
     """The findings with this ID in `status`; None while the daemon does not answer."""
-    done = _attempt(place, "cfsgate status --json")
-    if done.returncode != 0:
-        return None
-    return _matching(json.loads(done.stdout)["findings"], name, about)
+    status = place.status_if_up()
+    return _matching(status["findings"], name, about) if status else None
 
 
 def _post(place, port, call, body, *headers):
@@ -106,10 +82,10 @@ def _disagreeing(place, finding):
         return (one["id"], one["level"]) == (name, severity) and has_text(one["text"])
 
     wrong = {}
-    status = _attempt(place, "cfsgate status")
+    status = place.shell("cfsgate status")
     if not has_text(status.stdout) or (severity == "problem" and status.returncode != 1):
         wrong["status"] = status
-    doctor = _attempt(place, "cfsgate doctor --json")
+    doctor = place.shell("cfsgate doctor --json")
     if (severity == "problem" and doctor.returncode != 1) or not any(
             map(is_diagnosed, json.loads(doctor.stdout)["findings"])):
         wrong["doctor"] = doctor

@@ -1,21 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
 """Steps for tests in which the replicas of a cluster.Cluster diverge."""
-import json
 import os
 
 import cfs
 
 
 def cfsgate(node, *words, code=0):
-    done = node.exec(cfs.program("cfsgate"), *words)
+    done = node.cfsgate(*words, check=False)
     assert code is None or done.returncode == code, f"{node.name}: {words}: {done.stdout}"
     return done.stdout
 
 
 def cluster_status(node):
     """Empty while the daemon does not answer."""
-    done = node.exec(cfs.program("cfsgate"), "status", "--json")
-    return json.loads(done.stdout)["cluster"] if done.returncode == 0 else {}
+    status = node.status_if_up()
+    return status["cluster"] if status else {}
 
 
 def await_group(*nodes, ack_limit=None):
@@ -24,7 +23,7 @@ def await_group(*nodes, ack_limit=None):
         group = status.get("configuration", {})
         return (group.get("mode") == "synced" and len(group["members"]) == len(nodes)
                 and status["quorate"] and ack_limit in (None, status.get("ack_limit"))
-                and node.exec(cfs.program("cfsgate"), "sync").returncode == 0)
+                and node.cfsgate("sync", check=False).returncode == 0)
     cfs.wait_for(lambda: all(map(is_ready, nodes)), f"a group of {len(nodes)}", 90, every=0.1)
 
 

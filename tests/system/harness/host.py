@@ -11,6 +11,7 @@ import threading
 
 import cfs
 from harness import network
+from harness.node import Node
 
 REBOOT = 133  # the exit code of systemd-nspawn
 SHARE = "/srv/share"
@@ -44,7 +45,7 @@ def lend(share, program):
     return f"env LD_LIBRARY_PATH={inside} {inside}/{directory.name}"
 
 
-class Host:
+class Host(Node):
     """`host("script")` runs bash as root there, and returns the output. The script must succeed."""
 
     def __init__(self, name, number, sandbox, switch):
@@ -174,6 +175,9 @@ class Host:
             return subprocess.CompletedProcess(script, done.returncode,
                                                output.read().decode(errors="replace"),
                                                errors.read().decode(errors="replace"))
+
+    def shell(self, script, data=""):
+        return self.run(script, data)
 
     def __call__(self, script, data="", check=True):
         done = self.run(script, data)

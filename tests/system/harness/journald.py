@@ -25,6 +25,8 @@ class Journald:
                   check=True)
         pathlib.Path(node.root, "etc/systemd/journald.conf").write_text(
             f"{CONFIGURATION}{setting}\n")
+        # It replaces the receiver that the node has had since its boot.
+        pathlib.Path(node.root, "run/systemd/journal/socket").unlink(missing_ok=True)
         self.process = node.spawn(PROGRAM, log="journald")
         cfs.wait_for(lambda: os.path.exists(f"{node.root}/run/systemd/journal/socket"),
                      "journald listens", 30)

@@ -58,8 +58,8 @@ class Member(cfs.Daemon):
     def alive(self):
         return self.node.daemon.alive()
 
-    def client(self, command, *arguments, **_):
-        return self.node.exec(cfs.program("cfsgate"), command, *arguments, check=True)
+    def client(self, command, *arguments, check=True, **_):
+        return self.node.cfsgate(command, *arguments, check=check)
 
 
 @contextlib.contextmanager

@@ -45,7 +45,7 @@ def in_parallel(function, items):
         return list(pool.map(function, items))
 
 
-class PveNode(cluster_lab.Node):
+class PveNode(cluster.Node):
     def boot(self):
         """Powers the node on and starts its base services, including corosync on a member."""
         os.makedirs(self.directory, exist_ok=True)
@@ -58,6 +58,7 @@ class PveNode(cluster_lab.Node):
                          120, f"{self.name} has booted", every=0.1)
         assert self.on(), self.log("system")
         self.cluster.plug_in(self)
+        self.apply_settings()
         if self.number in self.cluster.nfs_nodes:
             self.sh("umount /dev/fuse; mkdir -p /etc/cfsgate; cat >/etc/cfsgate/cfsgate.conf",
                     input="mount-type = nfs\n")
@@ -72,13 +73,12 @@ class PveNode(cluster_lab.Node):
         """Runs a script that must succeed, and returns its output."""
         return self.exec("bash", "-ec", script, timeout=300, check=True, **options).stdout
 
-    def read(self, path):
-        """The text of a file in /etc/pve."""
-        return pathlib.Path(self.tree, path).read_text()
+    def cfsgate(self, *words, check=True):
+        return self.exec("cfsgate", *words, check=check)
 
     def cluster_status(self):
         """The `cluster` object of `cfsgate status`."""
-        return json.loads(self.exec("cfsgate", "status", "--json").stdout)["cluster"]
+        return self.status()["cluster"]
 
     def fenced(self):
         return self.init is not None and not self.on()
@@ -109,11 +109,12 @@ class PveCluster(cluster.Cluster):
     for that section of corosync.conf.
     """
 
+    node_class = PveNode
+
     def __init__(self, daemon, count, qdevice=False, nfs_nodes=(), totem=""):
         super().__init__(count, agents=False, qdevice=qdevice, totem=totem)
         self.daemon = daemon
         self.nfs_nodes = nfs_nodes
-        self.all = {number: PveNode(self, number) for number in self.all}
         self.guests = set()
         self.may_run_twice = set()  # while the scenario runs, but not at its end
         self.problems = set()

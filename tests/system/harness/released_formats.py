@@ -46,7 +46,7 @@ def single_node():
 def start_daemon(node, *arguments):
     """Also waits for the control socket, which opens after the mount has appeared."""
     node.start_daemon(*arguments)
-    cfs.wait_for(lambda: node.exec(cfs.program("cfsgate"), "status", "--json").returncode == 0,
+    cfs.wait_for(node.status_if_up,
                  "the daemon responds", 60, every=0.05)
 
 

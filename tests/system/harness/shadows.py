@@ -65,7 +65,7 @@ class NodeShadow:
         self.await_recording()
 
     def client(self, *words, check=True):
-        return self.node.exec(cfs.program("cfsgate"), *words, "--state", self.store, check=check)
+        return self.node.cfsgate(*words, "--state", self.store, check=check)
 
     def await_recording(self):
         cfs.wait_for(lambda: self.client("sync", check=False).returncode == 0, "the shadow records",
