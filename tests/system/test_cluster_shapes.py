@@ -11,6 +11,7 @@ import pytest
 
 import cfs
 import cluster
+from harness import forks
 from test_cluster import check_equal, path, read, settle, status, sync, write
 
 pytestmark = [
@@ -146,77 +147,38 @@ def lost(node):
     return set(glob.glob(os.path.join(node.disk(), "lost.*snapshot.*")))
 
 
-def log_since(node, mark):
-    return node.log("daemon", 1 << 30)[mark:]
-
-
-def log_mark(node):
-    return len(node.log("daemon", 1 << 30))
-
-
-def make_foreign(node, files, prefix):
+def make_foreign(node, names):
     """A tree of another history, made in local mode. The daemon ends then."""
     node.stop_daemon()
     replace_state(node)
     node.start_daemon("--local")
     # As an administrator does it who lets such a node join.
     shutil.copyfile(os.path.join(node.disk("conf"), "corosync.conf"), path(node, "corosync.conf"))
-    for index in range(files):
-        write(node, f"{prefix}-{index}", b"of another cluster")
+    for name in names:
+        forks.save(node, name, "name: foreign\n")
     version = status(node)["tree"]["version"]
     node.stop_daemon()
     return version
 
 
-def join_foreign(ring, files, prefix):
-    """Its version, that of the cluster before, and what each node said and kept since."""
-    write(ring[1], f"ours-{prefix}", b"of this cluster")
-    sync(ring[1])
+@pytest.mark.parametrize("is_higher", [False, True], ids=["lower, with a guest", "higher"])
+def test_a_foreign_tree_stays_out(ring, whole, is_higher):
+    for count in range(40):
+        write(ring[1], "ours", str(count).encode())
     version = status(ring[1])["tree"]["version"]
-    marks = {number: (log_mark(ring[number]), lost(ring[number])) for number in THREE}
-    foreign = make_foreign(ring[3], files, prefix)
-    marks[3] = (log_mark(ring[3]), set())
+    names = [f"theirs-{index}" for index in range(version)] if is_higher else ["nodes/n3/qemu-server/100.conf"]
+    assert (make_foreign(ring[3], names) > version) == is_higher
     ring[3].start_daemon()
-    settle(ring, THREE)
-    check_equal(ring)
-    logs = {number: log_since(ring[number], marks[number][0]) for number in THREE}
-    kept = {number: lost(ring[number]) - marks[number][1] for number in THREE}
-    return foreign, version, logs, kept
-
-
-def check_lost(log, kept, name, content):
-    """The log says that it is lost and where it is kept; and it is there. "Replaced" is what has an
-    inode number that the other tree has too, whatever that is there."""
-    assert len(kept) == 1
-    file = kept.pop()
-    assert re.search(rf"before the resync .* in {os.path.basename(file)}\n.* local changes to \d+ entries:", log), log
-    assert re.search(rf"{name}: (removed|replaced)", log), log
-    assert content in cfs.read(file)
-
-
-def test_a_foreign_tree_of_a_lower_version_is_replaced(ring, whole):
-    for count in range(20):
-        write(ring[2], "often", str(count).encode())
-    foreign, version, logs, kept = join_foreign(ring, 4, "lower")
-    assert foreign < version
-    names = os.listdir(ring[3].tree)
-    assert "ours-lower" in names and "lower-0" not in names
-    check_lost(logs[3], kept[3], "lower-0", b"of another cluster")
-    assert not kept[1] and not kept[2]
-
-
-def test_a_foreign_tree_of_a_higher_version_replaces_the_clusters(ring, whole):
-    """So the protocol is: the highest version leads. Nothing is lost without a trace."""
-    files = status(ring[1])["tree"]["version"]
-    foreign, version, logs, kept = join_foreign(ring, files, "higher")
-    assert foreign > version
-    for number in THREE:
-        names = os.listdir(ring[number].tree)
-        assert "ours-higher" not in names and "higher-0" in names
-    for number in (1, 2):
-        check_lost(logs[number], kept[number], "ours-higher", b"of this cluster")
-    assert not kept[3]
-    write(ring[1], "goes-on", b"")
+    cfs.wait_for(lambda: forks.cluster_status(ring[3]).get("is_foreign"), "n3 stays out", 30, every=0.1)
+    assert refused(ring[3], "refused") == errno.EACCES
+    assert ring[3].read(names[0]) == "name: foreign\n"
+    settle(ring, (1, 2))
+    for node in (ring[1], ring[2]):
+        assert (forks.content(node, "ours"), forks.content(node, names[0])) == ("39", None)
+        node.write("goes-on", "")
+    ring[3].stop_daemon()
+    replace_state(ring[3])
+    ring[3].start_daemon()
 
 
 def test_a_node_comes_back_with_an_old_store(ring, whole, tmp_path):
