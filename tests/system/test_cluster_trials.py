@@ -9,7 +9,8 @@ import cluster
 from harness.forks import (await_forks, await_group, cfsgate, cluster_status, content,
                            force_quorum, save)
 
-pytestmark = [pytest.mark.ci, pytest.mark.needs(cluster.why_not), pytest.mark.seconds(200)]
+pytestmark = [pytest.mark.ci, pytest.mark.needs(cluster.why_not), pytest.mark.seconds(200),
+              pytest.mark.sanitizers("asan")]
 
 RULES = "firewall/cluster.fw"
 

@@ -8,6 +8,8 @@ import pytest
 
 import cfs
 
+pytestmark = pytest.mark.sanitizers("asan")
+
 VM = "nodes/pve1/qemu-server/100.conf"
 CONTAINER = "nodes/pve1/lxc/200.conf"
 DISK = "scsi0: local:vm-100-disk-0,size=8G\n"
