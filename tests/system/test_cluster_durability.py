@@ -1,29 +1,22 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Acknowledged changes survive pulled cables, power failures and stalled disks."""
+"""Acknowledged changes survive stalled and full disks. See also test_random_faults.py."""
 import contextlib
 import errno
 import os
-import pathlib
-import random
 import shutil
 import signal
-import tempfile
 import threading
 import time
-import uuid
 
 import pytest
 
 import cfs
 import cluster
-from harness import findings
+from harness import findings, power_cuts
 from harness.forks import await_group, cfsgate, cluster_status, content, restart_daemon, save
 
 pytestmark = [pytest.mark.ci, pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster")]
 
-SERIES = range(4 if cfs.LONG else 1)
-CABLE_PULLS = 50 if cfs.LONG else 2
-POWER_FAILURES = 13 if cfs.LONG else 2
 INODES = 256
 
 
@@ -62,90 +55,11 @@ def missing(node, paths):
             or cfs.read(f"{node.tree}/{path}") != path.encode()]
 
 
-@pytest.mark.seconds(1500)
-@pytest.mark.parametrize("seed", SERIES)
-def test_pulled_cables_lose_nothing(seed):
-    prng = random.Random(seed)
-    with cluster.Cluster(3) as ring:
-        ring.start_daemons()
-        await_group(*ring.nodes, ack_limit="none")
-        for number in range(CABLE_PULLS):
-            victim = prng.choice(ring.nodes)
-            with saving(ring.nodes, f"round{number}") as acknowledged:
-                ring.partition([], [victim.number])
-                ring.wait_ring([victim.number], quorate=False)
-            ring.heal()
-            await_group(*ring.nodes, ack_limit="none")
-            assert missing(victim, acknowledged) == []
-
-
-def boot(node, boot_id):
-    node.restart(daemon=False)
-    node.exec("mount", "--bind", boot_id, "/proc/sys/kernel/random/boot_id", check=True)
-    node.start_daemon(wait=False)
-
-
-@contextlib.contextmanager
-def cluster_on_images():
-    """Yields the cluster, and a function that cuts the power of all nodes."""
-    def mount(node):
-        cfs.run("mount", "-o", "loop", images / node.name, node.disk(), check=True)
-
-    def cut_power():
-        for node in ring.nodes:
-            node.daemon.send(9)
-        for node in ring.nodes:
-            # The image lacks what is only in the page cache.
-            cfs.run("cp", "--sparse=always", images / node.name, images / "copy", check=True)
-            node.kill()
-            cfs.run("umount", "-l", node.disk(), check=True)
-            (images / "copy").replace(images / node.name)
-            mount(node)
-        (images / "boot_id").write_text(f"{uuid.uuid4()}\n")
-        return images / "boot_id"
-
-    with tempfile.TemporaryDirectory(prefix="cfsgate-images-") as directory:
-        images = pathlib.Path(directory)
-        ring = cluster.Cluster(3, agents=False)
-        for node in ring.nodes:
-            os.makedirs(node.disk())
-            cfs.run("mkfs.ext4", "-q", "-N", INODES, images / node.name, "128M", check=True)
-            mount(node)
-        with ring:
-            try:
-                yield ring, cut_power
-            finally:
-                for node in ring.nodes:
-                    node.kill()
-                    cfs.run("umount", "-l", node.disk())
-
-
-@pytest.mark.seconds(900)
-@pytest.mark.parametrize("seed", SERIES)
-def test_power_failures_of_all_nodes_lose_nothing(seed):
-    prng = random.Random(seed)
-    with cluster_on_images() as (ring, cut_power):
-        ring.start_daemons()
-        await_group(*ring.nodes)
-        for number in range(POWER_FAILURES):
-            writer, *others = prng.sample(ring.nodes, 3)
-            with saving([writer], f"round{number}") as acknowledged:
-                writer.daemon.send(9)
-            boot_id = cut_power()
-            for node in others:
-                boot(node, boot_id)
-            await_group(*others)
-            assert missing(others[0], acknowledged) == []
-            boot(writer, boot_id)
-            await_group(*ring.nodes)
-            assert missing(writer, acknowledged) == []
-
-
 @pytest.mark.long
 @pytest.mark.seconds(900)
 def test_a_sealed_save_survives_a_power_failure_without_its_writer(tmp_path):
     """One node that has sealed the saves returns first, with one whose disk never stored them."""
-    with cluster_on_images() as (ring, cut_power):
+    with power_cuts.Cluster(3, agents=False) as ring:
         start_with_stall_files(ring, tmp_path)
         (tmp_path / "n3").touch()
         (tmp_path / "n3.writes").touch()
@@ -155,13 +69,13 @@ def test_a_sealed_save_survives_a_power_failure_without_its_writer(tmp_path):
         save(ring[2], "nodes/n2/lrm_status", "flushed")
         save(ring[2], "flushes-the-heartbeat", "")
         save(ring[2], "nodes/n2/lrm_status", "not flushed")
-        boot_id = cut_power()
+        power_cuts.cut_power(*ring.nodes)
         for node in ring.nodes[1:]:
-            boot(node, boot_id)
+            node.restart()
         await_group(ring[2], ring[3])
         assert missing(ring[3], acknowledged) == []
         assert content(ring[3], "nodes/n2/lrm_status") in ("flushed", "not flushed")
-        boot(ring[1], boot_id)
+        ring[1].restart()
         await_group(*ring.nodes, ack_limit="none")
         assert missing(ring[1], acknowledged) == []
         for node in ring.nodes:
@@ -284,7 +198,7 @@ def test_a_stalled_disk_keeps_its_locks_when_its_only_peer_leaves(tmp_path):
 @contextlib.contextmanager
 def without_inodes(node):
     """Existing files stay writable, so the node stays in the group."""
-    filler = pathlib.Path(node.disk(), "filler")
+    filler = node.state / "filler"
     filler.mkdir()
     with cfs.raises(errno.ENOSPC):
         for number in range(INODES * 2):
@@ -295,13 +209,13 @@ def without_inodes(node):
 
 @pytest.mark.seconds(300)
 def test_a_disk_that_was_full_costs_neither_rank_nor_vote():
-    with cluster_on_images() as (ring, _):
+    with power_cuts.Cluster(3, mebibytes=128, inodes=INODES, agents=False) as ring:
         ring.start_daemons()
         await_group(*ring.nodes, ack_limit="none")
         save(ring[1], "saved", "by all")
         with without_inodes(ring[2]):
             ring[2].stop_daemon()
-        assert os.path.exists(f"{ring[2].disk()}/lineage")
+        assert (ring[2].state / "lineage").exists()
         ring[2].start_daemon()
         await_group(*ring.nodes, ack_limit="none")
 

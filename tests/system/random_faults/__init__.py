@@ -1,0 +1,2 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Seeded faults on real daemons under load, checked against the promises of the manual."""

@@ -1,0 +1,193 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A series of faults on one cluster. Each has its own directory, and is checked when it ends."""
+import collections
+import dataclasses
+import os
+import pathlib
+import random
+import shutil
+import tempfile
+import time
+from collections.abc import Sequence
+
+import cfs
+from harness import aged_stores, forks
+from random_faults import checks, client, faults, hosts
+from random_faults.hosts import Node, each
+
+MARK = "mark.cfg"
+PROBLEMS_SHOWN = 5
+
+
+@dataclasses.dataclass
+class Plan:
+    """The seed determines the faults, their nodes and their durations, but not the scheduling."""
+    seed: int
+    faults: int
+    nodes: int = 3
+    only: Sequence[str] = ()
+    daemon: str = ""
+    upgrade_from: str = ""
+    aged: bool = False
+    keep_going: bool = False
+    logs: str = ""
+
+    def kinds(self):
+        """No kind repeats before all others have had their turn."""
+        prng, known = random.Random(self.seed), self.only or faults.kinds_for(self.nodes)
+        kinds = [kind for _ in range(self.faults) for kind in prng.sample(known, len(known))]
+        del kinds[self.faults:]
+        for node in range(self.nodes if self.upgrade_from else 0, 0, -1):
+            kinds.insert(node * self.faults // (self.nodes + 1), "upgrade")
+        return kinds
+
+
+def files_in(*parts):
+    top = pathlib.Path(*parts)
+    return {str(path.relative_to(top)): path.read_text(errors="replace")
+            for path in top.rglob("*") if not path.is_dir()}
+
+
+def differing(left, right):
+    return sorted({path for path, _ in left.items() ^ right.items()})
+
+
+class Series:
+    def __init__(self, plan):
+        self.plan = plan
+        self.daemon = plan.daemon or cfs.program("cfsgated")
+        self.ring = hosts.Cluster(plan.nodes, plan.upgrade_from or self.daemon)
+        self.counts = collections.Counter()
+        self.steps = []
+        self.checked = {}  # the files of each finished fault, by directory
+
+    def _is_cfsgate(self):
+        return all(node.is_cfsgate for node in self.ring.nodes)
+
+    def _report(self, line):
+        self.steps.append(line)
+        print(line, flush=True)
+
+    def _judge(self, problems):
+        problems = list(problems)
+        for problem in problems[:PROBLEMS_SHOWN]:
+            self._report(f"    {problem}")
+        self.counts.update(problem.partition(":")[0] for problem in problems)
+        self.counts["broken promises"] += len(problems)
+
+    def _start(self):
+        ring = self.ring
+        each(Node.start_service, ring.nodes)
+        ring.settle(ring.nodes)
+        for path in ("priv/lock", *(f"nodes/{node.name}" for node in ring.nodes)):
+            os.makedirs(f"{ring[1].tree}/{path}", exist_ok=True)
+        cfs.replace(f"{ring[1].tree}/{MARK}", b"first\n")
+        ring.settle(ring.nodes)
+
+    def _start_load(self, writer, directory):
+        ring = self.ring
+        ring.load_directory = directory
+        for node in ring.nodes:
+            for interface in client.KINDS:
+                os.makedirs(f"{writer.tree}/{directory}/{node.name}-{interface}")
+        for name in ("shared", "kept"):
+            cfs.replace(f"{writer.tree}/{directory}/{name}", client.body("first").encode())
+        ring.settle(ring.nodes)
+        if self._is_cfsgate():
+            forks.await_group(*ring.nodes, ack_limit="none")
+        ring.operations_file.write_text("")
+        each(Node.start_client, ring.nodes)
+        ring.await_progress(ring.nodes, 0)
+
+    def _stop_load(self):
+        ring = self.ring
+        ring.settle(ring.nodes)
+        ring.await_progress(ring.nodes, time.monotonic())
+        each(Node.stop_client, ring.nodes)
+        ring.settle(ring.nodes)
+
+    def _take_forks(self):
+        """Yields the files of each fork once all nodes report it, and then discards it."""
+        nodes = [node for node in self.ring.nodes if node.is_cfsgate]
+        own = [(node, fork["id"]) for node in nodes for fork in node.status()["cluster"]["forks"]
+               if fork["node"] == node.number]
+        forks.await_forks(nodes, len(own))
+        for node, name in own:
+            with tempfile.TemporaryDirectory(dir=f"{node.root}/run") as target:
+                node.cfsgate("checkout", f"fork-{name}", f"{target.removeprefix(node.root)}/fork")
+                yield files_in(target, "fork", self.ring.load_directory)
+            node.cfsgate("merge", "--discard", "--yes", name)
+            self.counts["forks"] += 1
+
+    def _check_history(self, node, version, earlier, later):
+        shown = node.cfsgate("show", f"{MARK}@{version}", check=False).stdout
+        if shown != earlier:
+            yield f"wrong history: {node.name} shows {shown!r} for {earlier!r} at {version}"
+        undo = node.cfsgate("undo", "--yes", MARK, check=False)
+        self.counts["refused undos" if undo.returncode else "undos"] += 1
+        if (undo.returncode, node.read(MARK)) not in ((0, earlier), (1, later)):
+            yield f"wrong undo: {node.name} has {node.read(MARK)!r} after {undo}"
+
+    def _check_replicas(self, directory):
+        for node in self.ring.nodes:
+            if paths := differing(files_in(node.tree, directory), self.checked[directory]):
+                yield f"a replica differs: {node.name} in {directory}: {paths}"
+
+    def _inject(self, number, kind):
+        ring, directory = self.ring, f"fault{number}"
+        prng = random.Random(f"{self.plan.seed} {number}")
+        fault = faults.Fault(ring, prng)
+        self._report(f"{time.strftime('%T')} fault {number}: {kind}, nodes in the order "
+                     + " ".join(node.name for node in fault.order))
+        editor = prng.choice(fault.majority if kind == "lose_disk" else ring.nodes)
+        version = editor.status()["tree"]["version"] if editor.is_cfsgate else None
+        earlier, later = editor.read(MARK), f"{directory}\n"
+        editor.write(MARK, later)
+        self._start_load(editor, directory)
+        expected = fault.upgrade(self.daemon) if kind == "upgrade" else getattr(fault, kind)()
+        # With the deciding vote of a QDevice, a save waits for no second disk.
+        expected.may_fork |= ring.options["qdevice"] and expected.partitioned
+        expected.restarts = ring.restarts
+        self._stop_load()
+
+        operations = ring.operations()
+        self.counts["faults"] += 1
+        self.counts.update(one.kind for one in operations if one.result == client.OK)
+        self.counts["incomplete reads"] += sum(
+            (one.kind, one.result) == ("read", client.WRONG) for one in operations)
+        files = self.checked[directory] = files_in(editor.tree, directory)
+        self._judge(checks.broken_promises(operations, files, list(self._take_forks()), expected))
+        self._judge(self._check_replicas(directory))
+        if version is not None:
+            self._judge(self._check_history(editor, version, earlier, later))
+        ring.settle(ring.nodes)
+
+    def _inject_all(self):
+        self._start()
+        for number, kind in enumerate(self.plan.kinds(), 1):
+            self._inject(number, kind)
+            if self.counts["broken promises"] and not self.plan.keep_going:
+                return
+        for directory in self.checked:
+            self._judge(self._check_replicas(directory))
+        for node in self.ring.nodes:
+            if node.is_cfsgate:
+                node.cfsgate("check")
+
+    def run(self):
+        """Returns what it has counted. Any failure carries the plan and the faults so far."""
+        print(self.plan, flush=True)
+        if self.plan.aged:
+            aged_stores.install(self.ring)
+        with self.ring:
+            try:
+                self._inject_all()
+                assert not self.counts["broken promises"], dict(self.counts)
+            except Exception as error:
+                error.add_note("\n".join([str(self.plan), *self.steps]))
+                if self.plan.logs:
+                    shutil.copytree(f"{self.ring.directory}/logs", self.plan.logs,
+                                    dirs_exist_ok=True)
+                raise
+        print(dict(self.counts), flush=True)
+        return self.counts

@@ -1,0 +1,61 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Each check of the random fault test notices its broken promise."""
+import pytest
+
+from random_faults.checks import Expected, broken_promises
+from random_faults.client import OK, WRONG, Operation, body
+
+SAVED = {"n1-fuse/rename-a": body("a")}
+
+
+def did(kind, token="a", result=OK, node="n1", seconds=1):
+    return Operation(node, "fuse", node, kind, token, result, 0, seconds, seconds)
+
+
+def found(operations, files, forks=(), **expected):
+    return [line.partition(":")[0]
+            for line in broken_promises(operations, files, forks, Expected(**expected))]
+
+
+@pytest.mark.parametrize("problem, operations, files", [
+    *(("acknowledged, but lost", [did(kind)], {}) for kind in ("rename", "append", "overwrite")),
+    ("acknowledged, but not read back", [did("overwrite", result=WRONG)], {}),
+    ("applied twice", [did("append")], {"n1-fuse/append": "a\na\n"}),
+    ("refused, but applied", [did("rename", result="EACCES")], SAVED),
+    ("incomplete save read", [did("read", result=WRONG)], {}),
+    ("incomplete save stored", [], {"n1-fuse/rename-a": ""}),
+    ("saves seen in different orders",
+     [did("share", "a"), did("share", "b"), did("read", "a"), did("read", "b"),
+      did("read", "b", node="n2"), did("read", "a", node="n2")], {}),
+    ("two holders of a lock", [did("hold"), did("hold", node="n2")], {}),
+    ("no answer within the deadline", [did("rename", seconds=32)], SAVED),
+    ("an open file lost its content or its lock", [did("keep_open", result=WRONG)], {}),
+])
+def test_a_broken_promise_is_found(problem, operations, files):
+    assert found(operations, files) == [problem]
+
+
+def test_only_the_documented_limits_of_an_overwrite_are_accepted():
+    overwrite = [did("in_place"), did("share", seconds=0.1)]
+    empty, padded = did("read", "", WRONG), did("read", body("a") + "\0", WRONG)
+    assert not found([*overwrite, empty], {}, restarts=[("n1", 0.05)])
+    assert not found([*overwrite, padded], {})
+    for read in (empty, padded._replace(node="n2"), padded._replace(begin=0.5),
+                 did("read", body("a") + body("b"), WRONG)):
+        assert found([*overwrite, read], {}) == ["incomplete save read"]
+
+
+def test_only_a_split_brain_may_leave_a_save_in_a_fork():
+    assert found([did("rename")], {}, [SAVED])
+    assert found([did("rename")], {}, [{}], may_fork=True)
+    assert not found([did("rename")], {}, [SAVED], may_fork=True)
+
+
+@pytest.mark.parametrize("operations, expected", [
+    ([did("share", result="EIO")], {"undisturbed": ["n1"]}),
+    ([did("share", seconds=10)], {"undisturbed": ["n1"]}),
+    ([did("keep_open", result="ENOTCONN")], {"only_pauses": True}),
+    ([did("keep_open", result="EIO")] * 2, {"only_pauses": True}),
+])
+def test_a_mild_fault_permits_less(operations, expected):
+    assert found(operations, {}, **expected) and not found(operations, {})

@@ -1,0 +1,70 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Real clusters keep the six guarantees through seeded faults."""
+import os
+
+import pytest
+
+import cfs
+import cluster
+from harness import power_cuts, prerequisites, released_build
+from random_faults import faults
+from random_faults.series import Plan, Series
+
+pytestmark = [pytest.mark.ci, pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster")]
+
+
+def test_a_power_cut_loses_only_what_was_not_flushed():
+    ring = power_cuts.Cluster(1)
+    try:
+        ring.power_on()
+        node = ring[1]
+        cfs.write(node.state / "file", b"flushed", os.O_WRONLY | os.O_CREAT | os.O_SYNC)
+        cfs.write(node.state / "file", b" and more", os.O_WRONLY | os.O_APPEND)
+        power_cuts.cut_power(node)
+        node.boot()
+        assert cfs.read(node.state / "file") == b"flushed"
+    finally:
+        ring.down()
+
+
+@pytest.mark.seconds(600)
+def test_a_short_series():
+    counts = Series(Plan(seed=1, faults=3, only=["kill", "partition", "blackout"])).run()
+    assert counts["undos"] and counts["hold"] and counts["share"]
+
+
+@pytest.mark.long
+@pytest.mark.seconds(1800)
+@pytest.mark.parametrize("nodes, aged", [(2, False), (3, False), (3, True), (5, False)])
+def test_every_kind_of_fault(nodes, aged):
+    counts = Series(Plan(10 * nodes + aged, len(faults.kinds_for(nodes)), nodes, aged=aged)).run()
+    assert counts["undos"] and (counts["forks"] or nodes == 2)
+
+
+@pytest.mark.long
+@pytest.mark.seconds(1800)
+def test_many_partitions_and_blackouts():
+    """These must hit a save in flight."""
+    assert Series(Plan(seed=2, faults=40, only=["partition", "blackout"])).run()["faults"] == 40
+
+
+@pytest.mark.long
+@pytest.mark.needs(released_build.why_not)
+@pytest.mark.seconds(released_build.BUILD_SECONDS + 900)
+def test_a_rolling_upgrade():
+    """Up to 0.3.0, a node that catches up can lose a write. These faults do not provoke that."""
+    kinds = ["kill", "handover", "freeze", "kill_corosync"]
+    plan = Plan(seed=3, faults=8, only=kinds, upgrade_from=released_build.daemon())
+    assert Series(plan).run()["faults"] == 8 + 3
+
+
+@pytest.mark.pmxcfs
+@pytest.mark.needs(prerequisites.pmxcfs)
+@pytest.mark.seconds(600)
+def test_the_checks_notice_what_pmxcfs_does_not_promise():
+    series = Series(Plan(seed=4, faults=2, only=["kill", "force_minority"], keep_going=True,
+                         daemon=os.environ["CFSGATE_PEER"]))
+    with pytest.raises(AssertionError, match="broken promises"):
+        series.run()
+    assert series.counts["acknowledged, but lost"]
+    assert series.counts["an open file lost its content or its lock"]
