@@ -35,6 +35,14 @@ void keep_references(NameSlot* slot, std::uint64_t references) {
     slot->references = static_cast<std::uint32_t>(std::min<std::uint64_t>(references, UINT32_MAX));
 }
 
+/// For a node that the kernel is about to get.
+std::uint64_t take_generation(NameSlot* slot) {
+    if (slot == nullptr) return 1;
+    if ((slot->flags & NameSlot::kDisplaced) != 0)
+        slot->flags = (slot->flags & ~NameSlot::kDisplaced) + NameSlot::kReuse;
+    return 1 + slot->flags / NameSlot::kReuse;
+}
+
 }  // namespace
 
 void KernelCache::start(fuse_session* session) {
@@ -176,14 +184,14 @@ Introduction KernelCache::introduce(const Attributes& attributes, const Naming& 
     if (came_lately && arrival->second.version > attributes.version) node.left_at = now;
     if (!contested) {
         node.named_until = now + kNameIsBelieved;
-        return {number, kNameSeconds};
+        return {number, kNameSeconds, take_generation(node.slot)};
     }
     if (naming.looked_up_by) {
         if (now >= node.looked_up_until) node.looked_up_by.clear();
         add_thread(node.looked_up_by, *naming.looked_up_by);
         node.looked_up_until = now + kNameIsBelieved;
     }
-    return {number, 0.0};
+    return {number, 0.0, take_generation(node.slot)};
 }
 
 void KernelCache::forgotten(KernelNode node, std::uint64_t count) {
@@ -260,6 +268,14 @@ void KernelCache::verified(KernelNode node) {
     MutexLock lock(at.mutex);
     const auto found = at.nodes.find(node);
     if (found != at.nodes.end()) found->second.unverified = false;
+}
+
+bool KernelCache::is_displaced(KernelNode directory) const {
+    const Shard& at = shard(directory);
+    MutexLock lock(at.mutex);
+    const auto found = at.nodes.find(directory);
+    return found != at.nodes.end() && found->second.slot != nullptr &&
+           (found->second.slot->flags & NameSlot::kDisplaced) != 0;
 }
 
 void KernelCache::followed(KernelNode node) {
@@ -379,6 +395,8 @@ void KernelCache::note_arrival(Shard& at, const store::Change& change, Time now)
 bool KernelCache::note_change(Node& node, const store::Change& change, Time now) {
     using Kind = store::Change::Kind;
     node.changed = now;
+    if (change.is_displaced && node.slot != nullptr && (node.slot->flags & NameSlot::kFile) == 0)
+        node.slot->flags |= NameSlot::kDisplaced;
     if (change.kind != Kind::Modified) {
         node.left_before = node.left_at;
         if (!node.left_at) node.left_at = now;

@@ -77,7 +77,8 @@ struct CacheDecision {
 /// The kernel's view of an entry.
 struct Introduction {
     KernelNode node;
-    double name_seconds = 0;  ///< for how long it may believe the name
+    double name_seconds = 0;       ///< for how long it may believe the name
+    std::uint64_t generation = 1;  ///< a new one makes the kernel abandon its inode of this node
 };
 
 /// How the kernel learns of an entry.
@@ -128,6 +129,9 @@ public:
     NodeName name_of(KernelNode node) const;
     /// The node's file was found under the node's name.
     void verified(KernelNode node);
+    /// Whether the kernel's directory is one that a state transfer has displaced, such as an old working
+    /// directory. Its number may name another directory now, which gets the next generation.
+    bool is_displaced(KernelNode directory) const;
     /// An open of the node reaches another file.
     void followed(KernelNode node);
 

@@ -126,7 +126,9 @@ static_assert(sizeof(RemovedSlot) == 48);
 
 /// A node that the kernel holds, and its name (node_names.h).
 struct NameSlot {
-    enum Flag : std::uint32_t { kFile = 1, kFollowed = 2 };
+    /// Releases before 0.4.0 ignore the last two. The bits from kReuse up count the directories that
+    /// had this number before a state transfer.
+    enum Flag : std::uint32_t { kFile = 1, kFollowed = 2, kDisplaced = 4, kReuse = 1U << 16 };
 
     std::atomic<std::uint64_t> number;  ///< the node
     std::uint64_t parent;

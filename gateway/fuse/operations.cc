@@ -15,8 +15,16 @@ namespace {
 
 // --- Names ---
 
+/// True if it has answered. A creation needs no such check, because the kernel looks its name up first.
+bool refuse_if_displaced(MountAdapter& adapter, fuse_req_t request, fuse_ino_t directory) {
+    if (!adapter.cache.is_displaced(KernelNode(directory))) return false;
+    fuse_reply_err(request, ESTALE);
+    return true;
+}
+
 void do_lookup(fuse_req_t request, fuse_ino_t parent, const char* name) {
     MountAdapter& adapter = begin(request);
+    if (refuse_if_displaced(adapter, request, parent)) return;
     const auto found = adapter.files.lookup(caller_of(request), FileId(parent), name);
     if (!found) return reply_error(request, found.error());
     const NodeName place = NodeName::of(FileId(parent), name);
@@ -65,6 +73,7 @@ void do_mkdir(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t) {
 
 void remove(fuse_req_t request, fuse_ino_t parent, const char* name, FileKind kind) {
     MountAdapter& adapter = begin(request);
+    if (refuse_if_displaced(adapter, request, parent)) return;
     const Caller caller = caller_of(request);
     Order order = order_of(caller, answer_status(adapter.interrupts.watch(request)));
     if (adapter.repeats.answer_removal(order, FileId(parent), name)) return;
@@ -82,6 +91,8 @@ void do_rmdir(fuse_req_t request, fuse_ino_t parent, const char* name) {
 void do_rename(fuse_req_t request, fuse_ino_t parent, const char* name, fuse_ino_t new_parent,
                const char* new_name, unsigned flags) {
     MountAdapter& adapter = begin(request);
+    if (refuse_if_displaced(adapter, request, parent)) return;
+    if (refuse_if_displaced(adapter, request, new_parent)) return;
     // The kernel has found that RENAME_NOREPLACE's target is missing; the operation that peers know
     // cannot carry the condition.
     if (flags != 0) {
@@ -274,6 +285,7 @@ private:
 
 void list(fuse_req_t request, fuse_ino_t ino, std::size_t size, off_t offset, bool plus) {
     MountAdapter& adapter = begin(request);
+    if (refuse_if_displaced(adapter, request, ino)) return;
     ListingBuffer buffer(adapter, request, FileId(ino), size, plus);
     const auto status =
         adapter.files.readdir(caller_of(request), FileId(ino), static_cast<std::uint64_t>(offset),

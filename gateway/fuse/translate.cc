@@ -58,7 +58,7 @@ fuse_entry_param introduce(MountAdapter& adapter, const Attributes& attributes,
     const Introduction introduction = adapter.cache.introduce(attributes, naming);
     fuse_entry_param entry{};
     entry.ino = introduction.node.value();
-    entry.generation = 1;
+    entry.generation = introduction.generation;
     entry.attr = to_stat(attributes);
     entry.attr_timeout = attribute_timeout(attributes);
     entry.entry_timeout = introduction.name_seconds;
