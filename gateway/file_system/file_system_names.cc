@@ -66,6 +66,14 @@ struct FileSystem::Creation : std::enable_shared_from_this<Creation> {
             if (takes(submission.error())) return take_existing();
             return files.orders_->refuse(order, submission.error(), {parent});
         }
+        if (mode.precondition) {
+            submission->check = [first = mode.precondition, check = std::move(submission->check)](
+                                    const store::ReadView& now,
+                                    const Operation& operation) -> Status {
+                CFSGATE_TRY(first());
+                return check(now, operation);
+            };
+        }
         if (mode.open) submission->need = is_temporary_name(name) ? Need::Soon : Need::Applied;
         files.orders_->submit(std::move(*submission),
                               step([self = shared_from_this()](Result<ChangeEffect> effect) {

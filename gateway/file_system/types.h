@@ -195,6 +195,8 @@ struct CreateMode {
     bool exclusive = false;                  ///< fail with Exists, rather than take the file
     std::optional<OpenMode> open = {};       ///< open the file: ChangeEffect::file
     std::optional<std::uint64_t> size = {};  ///< cut a file that was there to this size
+    /// Asked just before a new file is created, after any wait; an error refuses it. Must not block.
+    std::function<Status()> precondition = {};
 };
 
 struct NewAttributes {

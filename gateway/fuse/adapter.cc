@@ -75,6 +75,15 @@ std::vector<HandlePtr> Handles::open_on(KernelNode node) const {
     return found;
 }
 
+std::vector<HandlePtr> Handles::displaced_readers() const {
+    std::vector<HandlePtr> found;
+    const MutexLock lock(mutex_);
+    for (const auto& [number, handle] : handles_) {
+        if (handle->file->mode().read && handle->file->is_displaced()) found.push_back(handle);
+    }
+    return found;
+}
+
 void Handles::changed(const std::vector<store::Change>& changes) {
     if (std::ranges::none_of(changes, &store::Change::is_displaced)) return;
     const MutexLock lock(mutex_);

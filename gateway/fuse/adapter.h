@@ -35,6 +35,7 @@ public:
     HandlePtr find(std::uint64_t number) const CFSGATE_EXCLUDES(mutex_);
     bool knows(std::uint64_t number) const CFSGATE_EXCLUDES(mutex_);
     std::vector<HandlePtr> open_on(KernelNode node) const CFSGATE_EXCLUDES(mutex_);
+    std::vector<HandlePtr> displaced_readers() const CFSGATE_EXCLUDES(mutex_);
     /// Records for the next process which handles these changes have displaced.
     void changed(const std::vector<store::Change>& changes) CFSGATE_EXCLUDES(mutex_);
     void remove(std::uint64_t number) CFSGATE_EXCLUDES(mutex_);

@@ -50,7 +50,8 @@ bool is_same_process(pid_t thread, pid_t other) {
     return ::access(task.c_str(), F_OK) == 0;
 }
 
-/// The newest handle of the calling thread, or else of its process. Null if there is none.
+}  // namespace
+
 HandlePtr find_own_handle(std::vector<HandlePtr> handles, pid_t thread) {
     std::sort(handles.begin(), handles.end(), [](const HandlePtr& one, const HandlePtr& other) {
         return one->number > other->number;
@@ -63,8 +64,6 @@ HandlePtr find_own_handle(std::vector<HandlePtr> handles, pid_t thread) {
     }
     return nullptr;
 }
-
-}  // namespace
 
 Result<FileId> file_to_open(MountAdapter& adapter, const Caller& caller, KernelNode node,
                             int flags) {

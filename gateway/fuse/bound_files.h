@@ -10,6 +10,9 @@
 
 namespace cfsgate::gateway::fuse {
 
+/// The newest handle of the calling thread, or else of its process. Null if there is none.
+HandlePtr find_own_handle(std::vector<HandlePtr> handles, pid_t thread);
+
 /// The file that an OPEN of `node` with these flags means.
 ///
 /// For FS_IOC_GETFLAGS and similar calls on a descriptor, the kernel opens the node once more, and

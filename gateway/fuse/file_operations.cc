@@ -83,6 +83,13 @@ void open_now(MountAdapter& adapter, fuse_req_t request, const RequestName& name
     if (fuse_reply_open(request, &info) == -ENOENT) disarm(adapter, handle);
 }
 
+/// `sed -i` and `cp` open their input before their output. If the output has waited for a state sync that
+/// replaced the input, they would save outdated content. The kernel would retry after ESTALE.
+Status check_inputs_after_sync(const MountAdapter& adapter, pid_t thread) {
+    if (!find_own_handle(adapter.handles.displaced_readers(), thread)) return {};
+    return fail(Errno::Busy, "a state sync has replaced a file that this process reads");
+}
+
 /// The kernel has found the node in a tree that the state sync may replace.
 void open_after_sync(MountAdapter& adapter, fuse_req_t request, KernelNode node,
                      fuse_file_info info) {
@@ -90,7 +97,8 @@ void open_after_sync(MountAdapter& adapter, fuse_req_t request, KernelNode node,
     adapter.files.catch_up([&adapter, reply = adapter.interrupts.watch(request),
                             name = Connection::request_name(), caller, node,
                             info](const Status& synced) {
-        if (!synced) return reply->error(synced.error().code);
+        const Status ready = synced ? check_inputs_after_sync(adapter, caller.pid) : synced;
+        if (!ready) return reply->error(ready.error().code);
         reply->by([&](fuse_req_t claimed) {
             const auto meant = file_to_open(adapter, caller, node, info.flags);
             if (!meant) return reply_error(claimed, meant.error());
@@ -162,6 +170,10 @@ void do_create(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t,
     CreateMode mode{.exclusive = (info->flags & O_EXCL) != 0, .open = to_mode(info->flags)};
     // Its close would flush nothing, and most tools write so: one request less. Who locks a file reads it as well.
     mode.open->silent_close = mode.open->write && !mode.open->read && !flushes_at_close(name);
+    if (adapter.files.must_catch_up(caller, FileId(parent)))
+        mode.precondition = [&adapter, thread = caller.pid] {
+            return check_inputs_after_sync(adapter, thread);
+        };
     // Without O_EXCL nobody asks who has made the file.
     if (mode.exclusive ? adapter.repeats.answer_new(order, FileId(parent), name, mode.open)
                        : adapter.repeats.answer_applied(order, mode.open)) {

@@ -88,7 +88,9 @@ def test_writes_wait_for_the_sync_and_resolve_their_paths_again(ring):
     n1, n2, n3 = ring.nodes
     # Each has its own directory, because the kernel locks it during a rename or a creation.
     commands = {"overwritten": "echo n3 >f", "appended": "echo n3 >>f", "deleted": "echo n3 >>f",
-                "moved": "mv f g", "truncated": "truncate -s 1 f", "recreated": "echo n3 >$PWD/g"}
+                "moved": "mv f g", "truncated": "truncate -s 1 f", "recreated": "echo n3 >$PWD/g",
+                "edited": "sed -i '$an3' f || sed -i '$an3' f", "copied": "cp f ../g || cp f ../g"}
+    save(n3, "g", "")
     for name in commands:
         save(n3, f"{name}/f", "old\n")
     n3.stop_daemon()
@@ -110,7 +112,8 @@ def test_writes_wait_for_the_sync_and_resolve_their_paths_again(ring):
     assert [writer.wait(60) for writer in writers] == [0] * len(writers), n3.log("spawn")
     await_group(*ring.nodes)
     expected = {"overwritten/f": "n3\n", "appended/f": "new\nn3\n", "deleted/f": "n3\n",
-                "moved/g": "new\n", "truncated/f": "n", "recreated/g": "n3\n"}
+                "moved/g": "new\n", "truncated/f": "n", "recreated/g": "n3\n",
+                "edited/f": "new\nn3\n", "g": "new\n"}
     assert {path: content(n1, path) for path in expected} == expected
 
 
