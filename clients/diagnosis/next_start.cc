@@ -124,8 +124,10 @@ Status test_start(const std::string& unit, const char* program, health::Findings
                   const std::function<Status(const std::vector<std::string>&)>& test) {
     if (unit.empty()) return test({});
     const auto shown = Systemd::local(kStartCheckTimeout)
-                           .show(unit, std::string("UnitFileState,") + kCommandProperties);
-    if (shown && (*shown)["UnitFileState"] == "disabled") {
+                           .show(unit, std::string("WantedBy,RequiredBy,") + kCommandProperties);
+    // UnitFileState is not "disabled" while the unit has an alias, as pve-cluster does.
+    if (shown && (*shown)["LoadState"] == "loaded" &&
+        ((*shown)["WantedBy"] + (*shown)["RequiredBy"]).find(".target") == std::string::npos) {
         found.push_back(make_finding(
             health::warning("unit-disabled", health::kServiceCheck),
             unit + ".service is disabled, so it starts at boot only if another unit needs it",
