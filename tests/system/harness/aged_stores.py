@@ -15,7 +15,7 @@ import cfs
 # Ages, in rounds of four heartbeats.
 NEW = 0
 TWO_SEGMENTS = 4800  # the second is nearly full; takes seconds
-FULL = 55_000  # more journal than history-mib
+FULL = 54_500  # more than history-mib; the last segment is mostly full with up to 3,000 guests
 
 
 def copy_to(state, rounds=TWO_SEGMENTS, guests=30):
