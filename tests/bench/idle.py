@@ -45,9 +45,6 @@ def prepare(node):
     """As under systemd on Proxmox VE."""
     proxmox.start_rrdcached(node)
     Journald(node)
-    directory = pathlib.Path(node.root, "etc/cfsgate")
-    directory.mkdir(exist_ok=True)
-    (directory / "cfsgate.conf").write_text("audit-log = on\nconfig-db = keep\n")
 
 
 def usage(process):
@@ -109,7 +106,8 @@ def measure(options):
         commands[rings.PMXCFS] = rings.pmxcfs(options)
     with contextlib.ExitStack() as stack:
         nodes = {name: stack.enter_context(
-                     rings.running_ring(options, command, NODES, GUESTS, prepare)).nodes
+                     rings.running_ring(options, command, NODES, GUESTS, prepare,
+                                        agents=False)).nodes
                  for name, command in commands.items()}
         members = {name: [stack.enter_context(rings.member(node)) for node in nodes[name]]
                    for name in nodes}

@@ -67,7 +67,8 @@ def longest_wait_ms(ring):
 
 
 def measure(options, command, count):
-    with rings.running_ring(options, command, count, 1000 if options.quick else GUESTS) as ring:
+    with rings.running_ring(options, command, count, 1000 if options.quick else GUESTS,
+                            agents=False) as ring:
         for node in ring.nodes:
             with rings.member(node) as ask:
                 ask(f"tasks {LOG_ENTRIES // count}")

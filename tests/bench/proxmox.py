@@ -40,7 +40,7 @@ def start_rrdcached(node):
 class Subject:
     def __init__(self, stack, options, command, count):
         self.ring = stack.enter_context(
-            rings.running_ring(options, command, count, GUESTS, start_rrdcached))
+            rings.running_ring(options, command, count, GUESTS, start_rrdcached, agents=False))
         self.members = [stack.enter_context(rings.member(node)) for node in self.ring.nodes]
         self.daemons = [node.daemon for node in self.ring.nodes]
         self.processes = self.daemons + [node.corosync for node in self.ring.nodes]

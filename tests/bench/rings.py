@@ -37,7 +37,6 @@ def commands_for(options, count):
     if count > 1:
         commands["delivery"] = cfsgated(options, "--ack", "delivery")
     commands["relaxed"] = cfsgated(options, "--ack", "delivery", "--durability", "relaxed")
-    commands = {name: [*command, "--config-db", "keep"] for name, command in commands.items()}
     return commands | ({PMXCFS: pmxcfs(options)} if options.peer else {})
 
 
@@ -69,8 +68,9 @@ def await_members(ring):
 
 
 @contextlib.contextmanager
-def running_ring(options, command, count, guests, prepare=lambda node: None, agents=False):
-    """`command` runs on `count` nodes. `prepare` is called for each before its daemon starts."""
+def running_ring(options, command, count, guests, prepare=lambda node: None, agents=True):
+    """`command` runs on `count` nodes. `prepare` is called for each before its daemon starts.
+    A benchmark that counts messages or writes its own HA heartbeats turns `agents` off."""
     directory = tempfile.mkdtemp(prefix="ring-", dir=options.directory)
     with cluster.Cluster(count, daemon_command=command, directory=directory, agents=agents,
                          quick=False, token=3000) as ring:

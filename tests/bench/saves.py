@@ -59,7 +59,8 @@ def measure(options, count, flush_ms, delay_ms):
     with contextlib.ExitStack() as stack:
         writers = {}
         for name, command in commands.items():
-            ring = stack.enter_context(rings.running_ring(options, command, count, GUESTS))
+            ring = stack.enter_context(
+                rings.running_ring(options, command, count, GUESTS, agents=False))
             if delay_ms:
                 stack.enter_context(delayed_network(ring, delay_ms))
             writers[name] = ring[1], stack.enter_context(rings.member(ring[1]))

@@ -43,7 +43,7 @@ def measure_round(ring, writers):
 
 def measure(options, command, count):
     """Yields each number of writers with its median figures."""
-    with rings.running_ring(options, command, count, GUESTS) as ring:
+    with rings.running_ring(options, command, count, GUESTS, agents=False) as ring:
         for number in range(max(options.writers)):
             os.mkdir(f"{ring[1].tree}/bench-{number}")
         for writers in options.writers:

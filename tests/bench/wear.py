@@ -47,7 +47,8 @@ def start_subjects(stack, options):
                 disk = stack.enter_context(servers.loop_disk(options))
                 on_disk = copy.copy(options)
                 on_disk.directory = disk.path
-                ring = stack.enter_context(rings.running_ring(on_disk, command, count, 100))
+                ring = stack.enter_context(
+                    rings.running_ring(on_disk, command, count, 100, agents=False))
                 subjects[count, has_manager, name] = ring, disk
     return subjects
 

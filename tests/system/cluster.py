@@ -77,7 +77,7 @@ class Cluster(cluster_lab.Cluster):
 
     node_class = Node
 
-    def __init__(self, count=3, daemon=(), agents=True, settings=None, **options):
+    def __init__(self, count=3, daemon=(), agents=True, settings=packaged.SETTINGS, **options):
         prerequisites.before_mounting()
         self.settings = settings
         self.with_agents = agents

@@ -26,7 +26,8 @@ ON = ("--local", "--audit-log", "on")
 
 @pytest.fixture(name="node")
 def fixture_node():
-    with cluster.Cluster(1, agents=False) as ring:
+    """These tests choose whether the log is on, and whether journald runs."""
+    with cluster.Cluster(1, agents=False, settings={}) as ring:
         yield ring[1]
 
 

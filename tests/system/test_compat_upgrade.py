@@ -11,7 +11,7 @@ import pytest
 
 import cfs
 import cluster
-from harness import forks, released_build
+from harness import forks, packaged, released_build
 
 pytestmark = [pytest.mark.long, pytest.mark.needs(cluster.why_not),
               pytest.mark.needs(released_build.why_not)]
@@ -104,7 +104,8 @@ def assert_writes_are_kept(reader, writer, count):
     (released_build.LATEST, []), (released_build.LATEST, ["--ack=majority"])])
 def test_a_cluster_is_upgraded_node_by_node(tmp_path, release, options):
     command = [released_build.daemon(release), "--foreground", *options]
-    with cluster.Cluster(3, daemon_command=command, token=3000) as ring:
+    with cluster.Cluster(3, daemon_command=command, token=3000,
+                         settings=packaged.known_to(command[0])) as ring:
         ring.start_daemons()
         for node in ring.nodes:
             cluster.wait_for(lambda: node.exec(cfs.program("cfsgate"), "status").returncode == 0,

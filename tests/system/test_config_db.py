@@ -94,10 +94,11 @@ def names_in(database):
 
 
 class Lab(cluster.Cluster):
-    """One cluster of one node, and hosts beside it that belong to none."""
+    """One cluster of one node, and hosts beside it that belong to none. The name pmxcfs alone
+    must make the daemon keep config.db."""
 
     def __init__(self, program):
-        super().__init__(1)
+        super().__init__(1, settings={})
         self.program = program
         self.booted = 1
 

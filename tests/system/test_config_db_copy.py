@@ -265,7 +265,7 @@ def test_the_released_binary_recognizes_the_copy(node, how):
 @pytest.mark.ci
 @pytest.mark.needs(cluster.why_not)
 def test_an_edit_on_a_member_reaches_the_other_node():
-    with cluster.Cluster(2, daemon=["--config-db", "keep"], agents=False) as ring:
+    with cluster.Cluster(2, agents=False) as ring:
         ring.start_daemons()
         ring.wait_quorate()
         first, second = (f"{member.tree}/" for member in ring.nodes)

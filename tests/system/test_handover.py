@@ -215,7 +215,7 @@ def await_idle_disk(node, text):
 @pytest.mark.lane("cluster")
 @pytest.mark.seconds(300)
 def test_a_lock_waits_for_few_flushes_and_no_fork_is_reported():
-    with cluster.Cluster(3, daemon=["--config-db", "keep"], agents=False) as ring:
+    with cluster.Cluster(3, agents=False) as ring:
         other, node, _ = ring.nodes
         keeper = cfs.Keeper(node.disk("ring") + "/notify", "/var/lib/corosync/notify")
         start_counted(node, keeper)

@@ -10,7 +10,6 @@ import uuid
 
 import cfs
 import cluster
-from harness import packaged
 
 STATE = cluster.DISK["state"]
 EXT4_IOC_SHUTDOWN = 0x8004587D
@@ -63,7 +62,7 @@ class Cluster(cluster.Cluster):
     def __init__(self, count, mebibytes=1024, inodes=4096, **options):
         self.mebibytes = mebibytes
         self.inodes = inodes
-        super().__init__(count, settings=packaged.SETTINGS, **options)
+        super().__init__(count, **options)
 
 
 def cut_power(*nodes):
