@@ -98,6 +98,12 @@ void mark_told(MailTopic& topic) {
 
 void count_presence(MailTopic& topic, const health::Findings& findings,
                     const responses::Status& status, std::int64_t now) {
+    // Each notice is an event, whose summary has its time. A new one is not the old one flapping.
+    if (is_among(topic.id, {"mass-deletion", "data-set-aside"})) {
+        const auto known = std::ranges::count_if(
+            findings, [&](const auto& one) { return contains(topic.summaries, one.summary); });
+        topic.told = std::min(topic.told, static_cast<std::uint64_t>(known));
+    }
     if (topic.told == 0 && topic.seen == 0) topic.since = now;
     topic.missed = 0;
     topic.summaries.clear();

@@ -67,6 +67,15 @@ TEST_F(MailPolicyTest, FlappingIsBoundedAndStaysOpen) {
     EXPECT_TRUE(topics.empty());
 }
 
+TEST_F(MailPolicyTest, EachMassDeletionIsMailedHoweverSoonItFollowsTheLast) {
+    health::Finding deletion = found("mass-deletion");
+    for (const int pause : {0, 2, 4, 4, 4, 4}) {
+        deletion.summary += " again";
+        EXPECT_EQ(run(9, {deletion}), "mass-deletion") << deletion.summary;
+        run(pause);
+    }
+}
+
 TEST_F(MailPolicyTest, WhatWasNotCheckedHasNotEnded) {
     EXPECT_EQ(run(20, {found("node-offline", "n3")}), "node-offline");
     EXPECT_EQ(run(20, {found("daemon-unreachable")}), "daemon-unreachable");
