@@ -195,7 +195,8 @@ void check_shadow(const responses::Shadow& shadow, const std::string& directory,
     if (shadow.failure) {
         report.add(problem("shadow-not-recording", "shadow"),
                    "The shadow is not recording: " + *shadow.failure,
-                   "Fix the cause; recording resumes automatically");
+                   "Fix the cause; recording resumes automatically. If the disk was full, pmxcfs "
+                   "rejects writes until you restart it");
     }
     if (shadow.is_wal_deleted) report.add(deleted_wal_finding());
     if (shadow.differences > 0) {
