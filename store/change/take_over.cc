@@ -75,6 +75,28 @@ bool shows_divergence(const TakeoverStep& step, Version ours) {
            step.before->name != step.after->name && step.before->writer != step.after->writer;
 }
 
+/// An entry that keeps its number, name and parent is another one if that parent is.
+Status displace_descendants(const ReadView& before, const TakeoverPlan& plan,
+                            std::vector<Change>& changes) {
+    for (std::size_t i = 0; i < changes.size(); ++i) {
+        const Change above = changes[i];
+        if (!above.is_displaced || above.kind != Change::Kind::Moved) continue;
+        if (!CFSGATE_TRY(before.inode(above.inode)).is_directory()) continue;
+        const auto add_if_kept = [&](const ReadView::Child& child) {
+            const auto step = plan.steps.find(child.inode);
+            if (step == plan.steps.end() ||
+                (step->second.is_same_kind() && step->second.after->parent == above.inode &&
+                 step->second.after->name == child.name)) {
+                changes.push_back(
+                    {Change::Kind::Moved, child.inode, above.inode, above.version, false, true});
+            }
+            return true;
+        };
+        CFSGATE_TRY(before.children(above.inode, InodeNumber(), add_if_kept));
+    }
+    return {};
+}
+
 }  // namespace
 
 std::vector<InodeNumber> TakeoverPlan::inodes() const {
@@ -182,6 +204,7 @@ Result<TakeoverReport> report_takeover(const ReadView& before, const TakeoverPla
         if (report.lost.size() < kLostListed)
             report.lost.push_back({std::move(path), step.after ? "replaced" : "removed"});
     }
+    CFSGATE_TRY(displace_descendants(before, plan, report.changes));
     return report;
 }
 

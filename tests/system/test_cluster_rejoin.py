@@ -152,10 +152,10 @@ def test_a_write_does_not_reach_the_file_that_has_its_inode_number_after_a_split
     n1, _, n3 = ring.nodes
     isolate_n3(ring)
     force_quorum(n3)
-    for node, name in ((n1, "firewall"), (n3, "scratch")):
-        os.mkdir(f"{node.tree}/{name}")
-    scratch = os.open(f"{n3.tree}/scratch", os.O_DIRECTORY)
-    assert os.fstat(scratch).st_ino == os.stat(f"{n1.tree}/firewall").st_ino
+    for node, name in ((n1, "sdn"), (n3, "scratch")):
+        os.makedirs(f"{node.tree}/{name}/fw")
+    scratch = os.open(f"{n3.tree}/scratch/fw", os.O_DIRECTORY)
+    assert os.fstat(scratch).st_ino == os.stat(f"{n1.tree}/sdn/fw").st_ino
     cfs.write(f"{n1.tree}/winner", b"intact")
     cfs.write(f"{n3.tree}/loser", b"")
     with open(f"{n3.tree}/loser", "r+b", buffering=0) as file, connect_over_nfs(n3) as nfs:
@@ -171,10 +171,10 @@ def test_a_write_does_not_reach_the_file_that_has_its_inode_number_after_a_split
     assert content(n1, "winner") == "intact!!"
     cfsgate(n3, "merge", "--discard")
 
-    save(n1, "firewall/cluster.fw", "rules")
+    save(n1, "sdn/fw/cluster.fw", "rules")
     opened = [scratch]
     for step in (lambda node: None, hand_over,
-                 lambda node: opened.append(os.open(f"{node.tree}/firewall", os.O_DIRECTORY))):
+                 lambda node: opened.append(os.open(f"{node.tree}/sdn/fw", os.O_DIRECTORY))):
         step(n3)
         await_group(*ring.nodes)
         with cfs.raises(errno.ESTALE, errno.EIO):
@@ -182,7 +182,7 @@ def test_a_write_does_not_reach_the_file_that_has_its_inode_number_after_a_split
         with cfs.raises(errno.ESTALE, errno.EIO):
             os.open("junk", os.O_CREAT | os.O_WRONLY, dir_fd=scratch)
     hand_over(n3)
-    assert "firewall" in os.listdir(n3.tree) and os.listdir(opened[1]) == ["cluster.fw"]
+    assert os.listdir(f"{n3.tree}/sdn") == ["fw"] and os.listdir(opened[1]) == ["cluster.fw"]
     for descriptor in opened:
         os.close(descriptor)
 
