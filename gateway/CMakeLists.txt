@@ -26,6 +26,7 @@ add_library(cfsgate_fuse STATIC
   fuse/adapter.cc
   fuse/bound_files.cc
   fuse/connection.cc
+  fuse/early_readers.cc
   fuse/file_locks.cc
   fuse/file_operations.cc
   fuse/held_truncations.cc

@@ -75,15 +75,6 @@ std::vector<HandlePtr> Handles::open_on(KernelNode node) const {
     return found;
 }
 
-std::vector<HandlePtr> Handles::displaced_readers() const {
-    std::vector<HandlePtr> found;
-    const MutexLock lock(mutex_);
-    for (const auto& [number, handle] : handles_) {
-        if (handle->file->mode().read && handle->file->is_displaced()) found.push_back(handle);
-    }
-    return found;
-}
-
 void Handles::changed(const std::vector<store::Change>& changes) {
     if (std::ranges::none_of(changes, &store::Change::is_displaced)) return;
     const MutexLock lock(mutex_);
@@ -226,6 +217,8 @@ void MountAdapter::restore() {
     });
     for (const HandlePtr& handle : restored) {
         cache.restore(handle->node, handle->file->mode().write, handle->cached);
+        if ((handle->slot->flags & HandleSlot::kEarly) != 0)
+            early.add(handle, Version(handle->slot->version));
     }
     for (const auto& [handle, hold] : holds) held.restore(handle, hold);
     locks.restore(restored);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "gateway/fuse/connection.h"
+#include "gateway/fuse/early_readers.h"
 #include "gateway/fuse/file_locks.h"
 #include "gateway/fuse/held_truncations.h"
 #include "gateway/fuse/kernel_cache.h"
@@ -35,7 +36,6 @@ public:
     HandlePtr find(std::uint64_t number) const CFSGATE_EXCLUDES(mutex_);
     bool knows(std::uint64_t number) const CFSGATE_EXCLUDES(mutex_);
     std::vector<HandlePtr> open_on(KernelNode node) const CFSGATE_EXCLUDES(mutex_);
-    std::vector<HandlePtr> displaced_readers() const CFSGATE_EXCLUDES(mutex_);
     /// Records for the next process which handles these changes have displaced.
     void changed(const std::vector<store::Change>& changes) CFSGATE_EXCLUDES(mutex_);
     void remove(std::uint64_t number) CFSGATE_EXCLUDES(mutex_);
@@ -85,6 +85,7 @@ public:
     ProcGroups groups;
     KeptRemovedFiles removed;
     Handles handles;
+    EarlyReaders early{files};
     Repeats repeats;
     Interrupts interrupts;
     NodeNames names;

@@ -45,13 +45,7 @@ Result<FileId> find_occupant(MountAdapter& adapter, const Caller& caller, Kernel
     return at;
 }
 
-bool is_same_process(pid_t thread, pid_t other) {
-    const std::string task = "/proc/" + std::to_string(thread) + "/task/" + std::to_string(other);
-    return ::access(task.c_str(), F_OK) == 0;
-}
-
-}  // namespace
-
+/// The newest handle of the calling thread, or else of its process. Null if there is none.
 HandlePtr find_own_handle(std::vector<HandlePtr> handles, pid_t thread) {
     std::sort(handles.begin(), handles.end(), [](const HandlePtr& one, const HandlePtr& other) {
         return one->number > other->number;
@@ -63,6 +57,13 @@ HandlePtr find_own_handle(std::vector<HandlePtr> handles, pid_t thread) {
         if (is_same_process(thread, handle->opener.pid)) return handle;
     }
     return nullptr;
+}
+
+}  // namespace
+
+bool is_same_process(pid_t thread, pid_t other) {
+    const std::string task = "/proc/" + std::to_string(thread) + "/task/" + std::to_string(other);
+    return ::access(task.c_str(), F_OK) == 0;
 }
 
 Result<FileId> file_to_open(MountAdapter& adapter, const Caller& caller, KernelNode node,

@@ -10,8 +10,8 @@
 
 namespace cfsgate::gateway::fuse {
 
-/// The newest handle of the calling thread, or else of its process. Null if there is none.
-HandlePtr find_own_handle(std::vector<HandlePtr> handles, pid_t thread);
+/// Both are thread IDs.
+bool is_same_process(pid_t thread, pid_t other);
 
 /// The file that an OPEN of `node` with these flags means.
 ///

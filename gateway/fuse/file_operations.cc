@@ -38,6 +38,7 @@ bool still_open_in_process(pid_t pid, FileId id) {
 void disarm(MountAdapter& adapter, const HandlePtr& handle) {
     if (handle->file->mode().write) adapter.cache.writer_released(handle->node);
     adapter.locks.released(handle);
+    adapter.early.remove(handle);
     adapter.handles.remove(handle->number);
 }
 
@@ -70,6 +71,9 @@ void open_now(MountAdapter& adapter, fuse_req_t request, const RequestName& name
     // The name led here when this open began, whatever has happened since.
     mode.even_removed = true;
     mode.keep_bytes_max = mode.write ? 0 : kKeptBytesMax;
+    const Status current = mode.write ? adapter.early.check_inputs_of(caller.pid) : Status();
+    if (!current) return reply_error(request, current.error());
+    const bool is_early = adapter.early.is_early();
     auto file = adapter.files.open(caller, id, mode);
     if (!file) {
         if (file.error().code == Errno::StaleHandle) adapter.cache.refused();
@@ -80,14 +84,8 @@ void open_now(MountAdapter& adapter, fuse_req_t request, const RequestName& name
     handle->node = node;
     handle->opener = caller;
     arm(adapter, name, info, handle);
+    if (is_early) adapter.early.add(handle, handle->file->opened_version());
     if (fuse_reply_open(request, &info) == -ENOENT) disarm(adapter, handle);
-}
-
-/// `sed -i` and `cp` open their input before their output. If the output has waited for a state sync that
-/// replaced the input, they would save outdated content. The kernel would retry after ESTALE.
-Status check_inputs_after_sync(const MountAdapter& adapter, pid_t thread) {
-    if (!find_own_handle(adapter.handles.displaced_readers(), thread)) return {};
-    return fail(Errno::Busy, "a state sync has replaced a file that this process reads");
 }
 
 /// The kernel has found the node in a tree that the state sync may replace.
@@ -97,8 +95,7 @@ void open_after_sync(MountAdapter& adapter, fuse_req_t request, KernelNode node,
     adapter.files.catch_up([&adapter, reply = adapter.interrupts.watch(request),
                             name = Connection::request_name(), caller, node,
                             info](const Status& synced) {
-        const Status ready = synced ? check_inputs_after_sync(adapter, caller.pid) : synced;
-        if (!ready) return reply->error(ready.error().code);
+        if (!synced) return reply->error(synced.error().code);
         reply->by([&](fuse_req_t claimed) {
             const auto meant = file_to_open(adapter, caller, node, info.flags);
             if (!meant) return reply_error(claimed, meant.error());
@@ -170,10 +167,9 @@ void do_create(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t,
     CreateMode mode{.exclusive = (info->flags & O_EXCL) != 0, .open = to_mode(info->flags)};
     // Its close would flush nothing, and most tools write so: one request less. Who locks a file reads it as well.
     mode.open->silent_close = mode.open->write && !mode.open->read && !flushes_at_close(name);
-    if (adapter.files.must_catch_up(caller, FileId(parent)))
-        mode.precondition = [&adapter, thread = caller.pid] {
-            return check_inputs_after_sync(adapter, thread);
-        };
+    mode.precondition = [&adapter, thread = caller.pid] {
+        return adapter.early.check_inputs_of(thread);
+    };
     // Without O_EXCL nobody asks who has made the file.
     if (mode.exclusive ? adapter.repeats.answer_new(order, FileId(parent), name, mode.open)
                        : adapter.repeats.answer_applied(order, mode.open)) {

@@ -77,14 +77,16 @@ struct HandleSlot {
         kCached = 4,
         kSilentClose = 8,
         kFollowed = 16,
-        kDisplaced = 32  ///< OpenFile::is_displaced(); releases before 0.4.0 ignore it
+        // Releases before 0.4.0 ignore these.
+        kDisplaced = 32,  ///< OpenFile::is_displaced()
+        kEarly = 64       ///< early_readers.h
     };
 
     std::atomic<std::uint64_t> number;  ///< by which the kernel names it
     std::uint64_t node;
     std::uint64_t version;    ///< that was opened
     std::uint64_t opened_by;  ///< the request's number
-    std::uint32_t flags;
+    std::atomic<std::uint32_t> flags;
     std::uint32_t uid;
     std::uint32_t gid;
     std::int32_t pid;

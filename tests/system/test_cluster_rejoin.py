@@ -117,6 +117,28 @@ def test_writes_wait_for_the_sync_and_resolve_their_paths_again(ring):
     assert {path: content(n1, path) for path in expected} == expected
 
 
+def test_a_process_cannot_save_an_input_from_before_the_sync_also_after_a_handover(ring):
+    n1, _, n3 = ring.nodes
+    script = """cd /etc/pve; exec 3<input-$0; mkfifo /run/$0; read </run/$0
+        if echo >output-$0; then exit 0; fi; echo >output-$0 && exit 7"""
+    codes = {"replaced": 7, "moved": 7, "edited": 7, "unchanged": 0}
+    for name in codes:
+        save(n1, f"input-{name}", "old")
+    isolate_n3(ring)
+    cfs.wait_for(lambda: not cluster_status(n3)["quorate"], "n3 has lost quorum", 30, 0.05)
+    editors = {name: n3.spawn("bash", "-c", script, name) for name in codes}
+    cfs.wait_for(lambda: codes.keys() <= set(os.listdir(f"{n3.root}/run")), "all read", 30, 0.05)
+    save(n1, "input-replaced", "new")
+    os.rename(f"{n1.tree}/input-moved", f"{n1.tree}/input-elsewhere")
+    cfs.write(f"{n1.tree}/input-edited", b"new")
+    hand_over(n3)
+    ring.heal()
+    await_group(*ring.nodes)
+    for name in codes:
+        cfs.write(f"{n3.root}/run/{name}", b"\n")
+    assert {name: editor.wait() for name, editor in editors.items()} == codes
+
+
 def test_only_a_file_that_a_sync_has_removed_refuses_writes_also_after_a_handover(ring):
     n1, _, n3 = ring.nodes
     files = {name: os.open(f"{n3.tree}/open-{name}", os.O_RDWR | os.O_CREAT | os.O_APPEND)
