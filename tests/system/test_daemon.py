@@ -77,7 +77,7 @@ cat /run/pve-cluster.pid
 test "$(stat -c %a /run/pve-cluster.pid)" = 644
 mkdir /etc/pve/works
 ls -a /etc/pve
-test "$(stat -c %a /var/lib/pve-cluster)" = 750
+test "$(stat -c %a /var/lib/pve-cluster)" = 700
 kill -TERM $(cat /run/pve-cluster.pid)
 i=0
 while [ -e /run/pve-cluster.pid ]; do sleep 0.1; i=$((i+1)); test $i -lt 200; done
