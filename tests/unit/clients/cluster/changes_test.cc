@@ -209,7 +209,7 @@ TEST(ReloadTrials, NameTheNodeThatSshDoesNotReachWhereTheRingMayPart) {
         0U);
     EXPECT_NE(refused.problems[0].cure.find("ssh-copy-id root@node2"), std::string::npos);
     EXPECT_EQ(problems(found(plan_votes(host, "node2", 0))), Texts()) << "no link changes";
-    ASSERT_TRUE(answer("echo corosync 0; echo corosync-qdevice 3"));
+    ASSERT_TRUE(answer("echo corosync 0; echo corosync-qdevice 3; exit 0"));
     EXPECT_EQ(problems(found(plan_link_remove(host, 0))), Texts()) << "by the other link";
 }
 
