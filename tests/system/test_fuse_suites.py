@@ -3,7 +3,7 @@
 
 CFSGATE_SUITES names a directory with fsx, fsstress and pjdfstest, built as test_nfs_suites.py says;
 dbench and stress-ng come from their packages. What of a suite does not
-apply is listed here with its reason, and in docs/internals/testing.md.
+apply is listed here with its reason.
 
 After each of them the store must be whole, and its tree the one that snapshot and journal give.
 """
