@@ -134,11 +134,10 @@ private:
     void look_at_daemon() {
         StatusAnswer answer = ask_status(arguments_);
         if (!answer.status) {
-            const health::Finding found = diagnose_unreachable(arguments_.control, answer.error);
-            if (!found.remedy.empty() || answer.error.name == kSilent) return add(found);
-            return add(make_finding(health::problem("daemon-unreachable", "daemon"), found.summary,
-                                    "If its start has failed, this shows why: `journalctl -e -u "
-                                    "cfsgated -u pve-cluster`"));
+            return add(
+                diagnose_unreachable(arguments_.control, answer.error,
+                                     "If its start has failed, this shows why: `journalctl -e -u "
+                                     "cfsgated -u pve-cluster`"));
         }
         status_ = std::move(answer.status);
         if (!status_->node.empty()) name_ = status_->node;

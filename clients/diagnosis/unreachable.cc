@@ -52,7 +52,8 @@ Result<health::Finding> diagnose_unit() {
 
 }  // namespace
 
-health::Finding diagnose_unreachable(const std::string& control, const AskError& error) {
+health::Finding diagnose_unreachable(const std::string& control, const AskError& error,
+                                     const std::string& fallback_remedy) {
     std::string summary = error.text;
     if (control == default_paths::kControl && ::geteuid() == 0 && error.code == kNotReachable &&
         error.name != kSilent) {
@@ -61,7 +62,7 @@ health::Finding diagnose_unreachable(const std::string& control, const AskError&
         if (diagnosed.error().code != Errno::NotSupported)
             summary += "; " + diagnosed.error().detail;
     }
-    return make_finding(kDaemonUnreachable, summary, "");
+    return make_finding(kDaemonUnreachable, summary, error.name == kSilent ? "" : fallback_remedy);
 }
 
 }  // namespace cfsgate::clients

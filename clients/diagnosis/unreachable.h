@@ -10,6 +10,8 @@
 namespace cfsgate::clients {
 
 /// For the host's own control socket, the finding has the unit, its state and the cause of a failure.
-health::Finding diagnose_unreachable(const std::string& control, const AskError& error);
+/// `fallback_remedy` applies if the daemon does not run and its unit is unknown.
+health::Finding diagnose_unreachable(const std::string& control, const AskError& error,
+                                     const std::string& fallback_remedy = "");
 
 }  // namespace cfsgate::clients
