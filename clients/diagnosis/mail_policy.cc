@@ -20,6 +20,8 @@ constexpr std::uint32_t kRunsToTakeOver = 2;
 constexpr std::uint32_t kEndsUntilFlapping = 2;
 constexpr std::uint32_t kRunsToEndFlapping = 360;
 constexpr std::uint32_t kRunsToForget = 1440;
+/// Each member dates an event itself. If their clocks differ by more, each mails it.
+constexpr std::int64_t kSecondsOfOneEvent = 5;
 
 bool is_among(std::string_view id, std::initializer_list<std::string_view> ids) {
     return std::ranges::count(ids, id) > 0;
@@ -75,9 +77,13 @@ bool is_shared_with(const std::string& node, const health::Finding& finding,
         if (other.reporter != node || other.id != finding.id) return false;
         if (is_among(finding.id, {"certificate-expiring", "start-fails", "corosync-conf-differs"}))
             return other.summary == finding.summary;
+        if (finding.time) {
+            return other.time >= *finding.time - kSecondsOfOneEvent &&
+                   other.time <= *finding.time + kSecondsOfOneEvent;
+        }
         return is_among(finding.id, {"quorum-forced", "no-majority", "nearly-full", "link-down",
                                      "qdevice-not-voting", "reload-rejected", "reload-missing",
-                                     "corosync-conf-lost", "newer-protocol", "mass-deletion"});
+                                     "corosync-conf-lost", "newer-protocol"});
     });
 }
 

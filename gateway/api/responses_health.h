@@ -34,6 +34,7 @@ struct Finding {
     std::string reporter = {};  ///< the node that has found it
     std::string check = {};     ///< under which `doctor` lists it
     std::vector<std::string> commands = {};  ///< those that `remedy` names, in its order
+    std::optional<std::int64_t> time = {};   ///< of a mass deletion, by the reporter's clock
 
     /// An unknown severity is not taken as harmless.
     bool is_problem() const {
@@ -41,7 +42,7 @@ struct Finding {
     }
     std::string text() const { return remedy.empty() ? summary : summary + ". " + remedy; }
 
-    CFSGATE_FIELDS(id, severity, summary, remedy, node, reporter, check, commands);
+    CFSGATE_FIELDS(id, severity, summary, remedy, node, reporter, check, commands, if_set(time));
 };
 
 /// What a node tells the others about itself.

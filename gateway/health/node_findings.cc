@@ -97,9 +97,11 @@ Finding judge_mass_deletion(const responses::Notice& notice) {
         remedy = "To restore that directory, which also reverts later changes in it: `" +
                  store::undo_command(*notice.path, notice.location.substr(1)) + "`";
     }
-    return make_finding(warning("mass-deletion", "notices"),
-                        notice.message + " (" + time_text(notice.time) + ")",
-                        remedy + ". If it was intended: `cfsgate acknowledge " + notice.id + "`");
+    Finding finding = make_finding(
+        warning("mass-deletion", "notices"), notice.message + " (" + time_text(notice.time) + ")",
+        remedy + ". If it was intended: `cfsgate acknowledge " + notice.id + "`");
+    finding.time = notice.time;
+    return finding;
 }
 
 void check_notices(const responses::Status& status, Report& report) {

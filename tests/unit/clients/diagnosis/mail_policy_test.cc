@@ -76,6 +76,19 @@ TEST_F(MailPolicyTest, EachMassDeletionIsMailedHoweverSoonItFollowsTheLast) {
     }
 }
 
+TEST_F(MailPolicyTest, AMassDeletionIsLeftOnlyToAMemberThatSawIt) {
+    status.mail_senders = {"n1"};
+    status.findings = {found("mass-deletion", "n1")};
+    status.findings.front().time = 100;
+    health::Finding shared = found("mass-deletion");
+    shared.time = 101;
+    EXPECT_EQ(run(9, {shared}), "");
+    health::Finding missed = found("mass-deletion");
+    missed.summary = "a later one";
+    missed.time = 200;
+    EXPECT_EQ(run(9, {shared, missed}), "mass-deletion");
+}
+
 TEST_F(MailPolicyTest, WhatWasNotCheckedHasNotEnded) {
     EXPECT_EQ(run(20, {found("node-offline", "n3")}), "node-offline");
     EXPECT_EQ(run(20, {found("daemon-unreachable")}), "daemon-unreachable");
