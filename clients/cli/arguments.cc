@@ -101,15 +101,18 @@ Result<Settings> find_settings(const po::variables_map& values) {
 
 // --- Both together ---
 
-void check_number(const Option& option, const Setting& setting) {
+Status check_setting(const Option& option, const Setting& setting) {
+    if (!option.repeats && setting.values.size() > 1)
+        return fail(Errno::Invalid, setting.origin + " is given more than once");
+    if (option.max == 0) return {};
     const std::string& text = setting.values.back();
     const auto value = parse_number<std::uint32_t>(text);
-    if (value && *value >= option.min && *value <= option.max) return;
+    if (value && *value >= option.min && *value <= option.max) return {};
     const std::string invalid = "invalid value '" + text + "'";
     const std::string where = setting.origin.starts_with("--") ? invalid + " for " + setting.origin
                                                                : setting.origin + ": " + invalid;
-    throw std::runtime_error(where + ": expected an integer from " + std::to_string(option.min) +
-                             " to " + std::to_string(option.max));
+    return fail(Errno::Invalid, where + ": expected an integer from " + std::to_string(option.min) +
+                                    " to " + std::to_string(option.max));
 }
 
 /// The call wins over the file, and the file over the initial value.
@@ -156,10 +159,11 @@ std::variant<Arguments, EarlyExit> parse(const Command& command, const Texts& wo
     for (const Option& option : options) {
         auto value = value_of(option, values, *settings);
         if (!value) continue;
-        if (!option.repeats && value->values.size() > 1) {
-            throw std::runtime_error(value->origin + " is given more than once");
+        if (const Status valid = check_setting(option, *value); !valid) {
+            if (command.note_refusal == nullptr || value->source == Source::CommandLine)
+                throw std::runtime_error(valid.error().detail);
+            arguments.invalid_setting = valid.error().detail;
         }
-        if (option.max > 0) check_number(option, *value);
         arguments.set(option, std::move(value->values), value->source);
     }
     for (const Option& place : kPlaces) {

@@ -49,6 +49,9 @@ public:
     bool may_read_files = false;
     /// Set by select_instance(): the daemon has not responded in time, and is not queried again.
     bool is_daemon_silent = false;
+    /// Why a setting from a file is invalid. Only a command with `note_refusal` gets this far with
+    /// one, and select_instance() then refuses it.
+    std::string invalid_setting;
     std::string command;  ///< its name
     std::vector<std::string> operands;
 
@@ -127,7 +130,7 @@ struct Command {
     /// Returns an ExitCode after printing its own messages, or an Error for run_command().
     std::function<Result<int>(const Arguments&)> run = {};
     Common common = Common::Daemon;
-    /// Called instead of `run` if the command needs current data, and the selected shadow lacks it.
+    /// Called instead of `run` if a setting is invalid, or the selected shadow lacks current data.
     void (*note_refusal)(const Arguments&) = nullptr;
     std::pair<Section, int> listed = {Section::Hidden, 0};  ///< with its position in the section
     InstanceUse use = {};

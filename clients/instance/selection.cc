@@ -278,8 +278,13 @@ Status check_has_mount(const Arguments& arguments) {
 Selection select_instance(const Command& command, Arguments& arguments) {
     const InstanceUse use = instance_use(command, arguments);
     InstanceSelector selector(command, use.reach, arguments);
-    if (auto refusal = selector.select())
-        return {.refusal = arguments.is_daemon_silent ? silent_daemon() : *refusal};
+    const InstanceRefusal refusal = selector.select();
+    if (!arguments.invalid_setting.empty()) {
+        if (!refusal) command.note_refusal(arguments);
+        return {.refusal = AskError{kUsage, arguments.invalid_setting + "; see cfsgate " +
+                                                command.name + " --help"}};
+    }
+    if (refusal) return {.refusal = arguments.is_daemon_silent ? silent_daemon() : *refusal};
     arguments.may_read_files = use.reach == Reach::Store;
     if (use.in_shadow == InShadow::Refused && arguments.state == default_paths::kShadow) {
         return {.refusal = AskError{kFailed, unavailable_in_shadow(command)}};

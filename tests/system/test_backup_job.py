@@ -214,6 +214,13 @@ def test_a_misspelled_key_is_reported_but_costs_no_backup(daemon, keys, tmp_path
     assert len(os.listdir(tmp_path)) == 1 and findings.current(daemon, "backup-failed")
 
 
+@pytest.mark.parametrize("keep", ["0", "many", "3\nkeep = 4"], ids=["zero", "word", "twice"])
+def test_an_invalid_setting_is_a_failed_backup(daemon, keys, tmp_path, keep):
+    done = job(configure(daemon, keys, directory=tmp_path, keep=keep))
+    assert done.returncode == 2 and "backup.keep" in done.stderr, done
+    assert os.listdir(tmp_path) == [] and findings.current(daemon, "backup-failed")
+
+
 def test_a_key_does_not_suggest_that_a_plain_backup_is_encrypted(daemon, keys, tmp_path):
     done = cfs.cfsgate("backup", "--control", daemon.control, "--key", keys / "backup.key",
                        tmp_path / "backup")
