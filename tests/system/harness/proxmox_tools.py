@@ -17,6 +17,7 @@ if [ "$1" = / ]; then
     mount -t overlay overlay -o lowerdir=/run/pmxcfs:/usr/bin /usr/bin
 else
     mount -t overlay overlay -o "lowerdir=/run/pmxcfs:$1/usr/bin:/usr/bin" /usr/bin
+    [ ! -d "$1/usr/sbin" ] || mount -t overlay overlay -o "lowerdir=$1/usr/sbin:/usr/sbin" /usr/sbin
     for part in /usr/share/perl5 "$(perl -MConfig -e 'print $Config{vendorarch}')"; do
         mount -t overlay overlay -o "lowerdir=$1$part:$part" "$part"
     done
