@@ -170,20 +170,26 @@ std::string descriptor_path(int fd) { return "/proc/self/fd/" + std::to_string(f
 
 Status write_unlisted_file(const std::string& directory, const std::string& name,
                            const std::function<Status(int fd, const std::string& path)>& write) {
+    // The directory can be replaced during the write, and its successor must get nothing.
+    const UniqueFd parent = CFSGATE_TRY(open_file(directory, O_PATH | O_DIRECTORY));
+    const auto remove = [&](const std::string& entry) -> Status {
+        if (::unlinkat(parent.get(), entry.c_str(), 0) == 0 || errno == ENOENT) return {};
+        return fail_posix(errno, directory + "/" + entry);
+    };
     const auto fd = open_file(directory, O_TMPFILE | O_RDWR);
     const std::string path = directory + "/" + name;
     if (!fd) return make_as(path + ".tmp", directory, name, write);  // not supported here
     CFSGATE_TRY(write(fd->get(), path));
-    CFSGATE_TRY(remove_file(path + ".tmp"));  // from an interrupted earlier release
-    CFSGATE_TRY(remove_file(path));
-    if (::linkat(AT_FDCWD, descriptor_path(fd->get()).c_str(), AT_FDCWD, path.c_str(),
+    CFSGATE_TRY(remove(name + ".tmp"));  // from an interrupted earlier release
+    CFSGATE_TRY(remove(name));
+    if (::linkat(AT_FDCWD, descriptor_path(fd->get()).c_str(), parent.get(), name.c_str(),
                  AT_SYMLINK_FOLLOW) != 0) {
         return fail_posix(errno, path);
     }
     // A later fdatasync() need not store the link count.
     if (::fsync(fd->get()) == 0) return {};
     const int code = errno;
-    CFSGATE_TRY(remove_file(path));
+    CFSGATE_TRY(remove(name));
     return fail_posix(code, path + ": cannot flush to disk");
 }
 
