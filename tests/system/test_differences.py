@@ -147,7 +147,10 @@ def lock(place):
 def author(place):
     cfs.write(f"{place.here}/f", b"new")
     origin = place.daemon.request("log", path=place.name)["records"][0]["by"]
-    return "It names the program" if origin.get("program") else "It names only the user"
+    if origin.get("program"):
+        return "It names the program"
+    user = origin.get("user") or origin.get("login") or "unknown user"
+    return f"It shows {user}" + (" and the client" if origin.get("host") else "")
 
 
 @row("A file is truncated to its current size")
