@@ -91,6 +91,7 @@ def test_a_second_call_says_so_and_changes_nothing(places):
     pid = place.pid()
     assert "already running" in place.start()
     assert "already running" in place.run()  # whatever the mount point is
+    assert "already mounted" in place.run("--mount-type", "none", code=1)
     assert place.pid() == pid
     assert len(cfs.mounts_at(place.mount)) == 1
 
@@ -119,11 +120,11 @@ def test_the_mount_of_a_daemon_that_died_is_taken_away(places):
     place.start()
     os.kill(place.pid(), 9)
     cfs.wait_for(lambda: cfs.run("stat", f"{place.mount}/.version").returncode != 0, "it is dead")
-    place.start()
+    suggested_stop = place.start().splitlines()[-1]
     os.listdir(place.mount)
     os.kill(place.pid(), 9)
     cfs.wait_for(lambda: cfs.run("stat", f"{place.mount}/.version").returncode != 0, "it is dead")
-    assert "unmounted stale mount" in place.run("--mount", place.mount, "--stop")
+    assert "unmounted stale mount" in cfs.run("sh", "-c", suggested_stop, check=True).stdout
     assert not cfs.mounts_at(place.mount)
 
 
