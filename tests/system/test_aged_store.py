@@ -2,6 +2,7 @@
 """A long journal costs routine work neither reads nor memory."""
 import contextlib
 import datetime
+import itertools
 import json
 import re
 import sqlite3
@@ -38,8 +39,10 @@ def test_a_save_on_a_member_reads_only_the_end_of_the_journal():
             cfs.wait_for(lambda: is_in_config_db(content), "config.db has the save", 30, every=0.2)
             return counter(node.daemon, "io", "rchar") - before
 
-        cost_of_save(b"memory: 1\n")  # overlaps with the background work of the start
-        assert cost_of_save(b"memory: 2\n") < cfs.MIB
+        # The counter also has the reads of the start's background work, until that ends.
+        costs = (cost_of_save(b"memory: %d\n" % number) for number in itertools.count(1))
+        cfs.wait_for(lambda: max(next(costs), next(costs)) < cfs.MIB,
+                     "two saves in a row read less than 1 MiB each", 60)
 
 
 @pytest.mark.parametrize("nfs", [False, True])  # the export locks the daemon's memory
