@@ -12,6 +12,7 @@ add_library(cfsgate_gateway STATIC
   file_system/lock_table.cc
   file_system/open_files.cc
   file_system/open_quota.cc
+  file_system/operation_marks.cc
   file_system/orders.cc
   file_system/origins.cc
   file_system/process_texts.cc

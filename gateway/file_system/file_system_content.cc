@@ -71,6 +71,7 @@ void FileSystem::submit_write(OpenFile& file, InodeNumber inode, Submission subm
         return has_room(now, operation);
     };
     store::Origin origin = file.origin_;
+    done = origins_->marks().until_reply(origin.mark.process, std::move(done));
     share_origin(submission, origin);
     submission.annotate = [note = store::encode_change_note({origin}),
                            before_commit = mode.before_commit, kept, inode,
@@ -170,6 +171,7 @@ void FileSystem::truncate(OpenFile& file, std::uint64_t size, Done<Attributes> d
 }
 
 void FileSystem::fsync(OpenFile& file, Done<void> done, SyncCall call) {
+    done = origins_->marks().until_reply(file.origin_.mark.process, std::move(done));
     const Sequence last(file.last_write_.load());
     if (call == SyncCall::Fsync && last == Sequence()) return sync_directory(std::move(done));
     const auto view = store_.read();

@@ -145,13 +145,14 @@ void Orders::submit_watched(Submission submission, const Order& order) const {
 void Orders::submit(Submission submission, const Order& order) const {
     if (order.report == Report::Around) return submit_watched(std::move(submission), order);
     store::Origin origin = origin_of(order, submission);
+    auto reply = origins_.marks().until_reply(origin.mark.process, order.done);
     share_origin(submission, origin);
     submission.annotate = [origin = std::move(origin), before_commit = order.before_commit](
                               const store::ReadView&, const store::Applied& applied) {
         tell_before_commit(before_commit, applied);
         return store::encode_change_note({origin});
     };
-    auto answer = [done = order.done](Result<Outcome> outcome) {
+    auto answer = [done = std::move(reply)](Result<Outcome> outcome) {
         if (!outcome) return done(tl::unexpected(std::move(outcome).error()));
         ChangeEffect effect;
         add_outcome(effect, *outcome);

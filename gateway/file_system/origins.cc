@@ -15,14 +15,10 @@
 #include "store/base/numbers.h"
 #include "store/base/text.h"
 #include "store/model/digest.h"
-#include "store/model/limits.h"
-#include "store/model/path.h"
-#include "store/model/path_rules.h"
 
 namespace cfsgate::gateway {
 namespace {
 
-constexpr std::chrono::seconds kCommandIdle{2};
 /// The kernel cuts a program's name to this length.
 constexpr std::size_t kProgramNameBytes = 15;
 constexpr std::size_t kTitleBytesMax = 64;
@@ -104,8 +100,8 @@ Origins::Origins(std::string proc, std::chrono::milliseconds patience)
     : proc_(std::move(proc)),
       boot_(read_small_file(proc_ + "/sys/kernel/random/boot_id").value_or("")),
       texts_(proc_, patience),
-      next_operation_(hash_to_id(
-          boot_ + std::to_string(std::chrono::steady_clock::now().time_since_epoch().count()))) {}
+      marks_(std::make_shared<OperationMarks>(hash_to_id(
+          boot_ + std::to_string(std::chrono::steady_clock::now().time_since_epoch().count())))) {}
 
 /// Empty if it has ended.
 std::string Origins::name_now(const Process& process) {
@@ -160,67 +156,6 @@ Origins::Process Origins::look_at(pid_t pid) {
     return process;
 }
 
-void Origins::note_log_entry(pid_t pid, std::string_view user, std::string_view message) {
-    constexpr std::string_view kUpdate = "update VM ";
-    if (!message.starts_with(kUpdate)) return;
-    message.remove_prefix(kUpdate.size());
-    const auto vmid = parse_number<std::uint32_t>(message.substr(0, message.find(':')));
-    if (!vmid) return;
-    const MutexLock lock(mutex_);
-    // Commands and tasks log the same, and exit without another request.
-    if (announcements_.size() >= kRememberedMax) {
-        announcements_.erase(std::ranges::min_element(
-            announcements_, {}, [](const auto& one) { return one.second.operation; }));
-    }
-    announcements_[pid] = {*vmid, std::string(user), next_operation_++, wall_seconds()};
-    has_announcements_ = true;
-}
-
-void Origins::note_version_request(pid_t pid) {
-    if (!has_announcements_) return;
-    const MutexLock lock(mutex_);
-    announcements_.erase(pid);
-    has_announcements_ = !announcements_.empty();
-}
-
-void Origins::continue_command(const Operation& change, store::OperationMark& mark) {
-    const auto now = std::chrono::steady_clock::now();
-    std::erase_if(commands_, [&](const auto& one) { return now - one.second.last > kCommandIdle; });
-    CommandRun& run = commands_.try_emplace(mark.process, CommandRun{mark, now, {}}).first->second;
-    const auto* const rename = std::get_if<Rename>(&change);
-    // The file that gets new content. An editor begins a save by renaming it to its backup.
-    const bool arrives = rename != nullptr && classify_path(rename->target) != PathClass::Runtime;
-    const std::string path = normalized_path(
-        arrives ? rename->target : std::visit([](const auto& one) { return one.path; }, change));
-    const bool writes = arrives || std::holds_alternative<WriteFile>(change);
-    if ((writes || rename != nullptr || std::holds_alternative<CreateFile>(change)) &&
-        run.written.contains(path)) {
-        run = {mark, now, {}};
-    }
-    if (writes && run.written.size() < limits::kEntriesMax) run.written.insert(path);
-    run.last = now;
-    mark = run.mark;
-}
-
-void Origins::mark_call(const Process& process, const Operation* change, store::Origin& origin) {
-    store::OperationMark& mark = origin.mark;
-    if (mark.extent != store::OperationMark::Extent::Save) return;
-    const std::uint32_t started = std::exchange(mark.began, wall_seconds());
-    mark.operation = next_operation_++;
-    if (change == nullptr || !changes_configuration(*change)) return;
-    const MutexLock lock(mutex_);
-    if (process.is_command) continue_command(*change, mark);
-    const auto* const rename = std::get_if<Rename>(change);
-    const auto guest = rename != nullptr ? parse_guest_path(rename->target) : std::nullopt;
-    const auto found = announcements_.find(process.pid);
-    if (!guest || found == announcements_.end()) return;
-    const Announcement& request = found->second;
-    if (request.vmid != guest->vmid || request.time < started) return;
-    // A command always logs root@pam, whoever has run it.
-    if (!process.is_command) origin.user = request.user;
-    mark = {store::OperationMark::Extent::Operation, mark.process, request.operation, request.time};
-}
-
 store::Origin Origins::of(const Caller& caller, const Operation* change) {
     store::Origin origin = caller.door == store::Door::Command ? requester.person : store::Origin();
     if (caller.pid > 0) {
@@ -232,7 +167,7 @@ store::Origin Origins::of(const Caller& caller, const Operation* change) {
             if (process->is_whole) remember(process);
         }
         origin = process->origin;
-        mark_call(*process, change, origin);
+        marks_->mark_call({process->pid, process->is_command}, change, origin);
     }
     origin.door = caller.door;
     origin.uid = caller.uid;

@@ -3,25 +3,21 @@
 // these hosts nearly everything runs as root. So the program is told, the user who had logged in, and the user
 // for whom a task of the management stack runs.
 //
-// It also marks which changes form one operation. A task is one, and so is a request that an API
-// worker has announced. A *command* is a process with its threads and with its forks that have not
-// called exec. Its changes share a mark until it idles or writes a file again, so each save of an
-// editor has its own. Shells and services do unrelated things in quick succession, so only each of
-// their calls and open files is known to be one operation.
+// It also marks which changes form one operation. A task is one. For any other process,
+// operation_marks.h decides, and needs to know whether it is a *command*: a process that is neither a
+// shell nor a service, with its threads and with its forks that have not called exec.
 #pragma once
 
 #include <sys/types.h>
 
-#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <list>
-#include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <string_view>
 
+#include "gateway/file_system/operation_marks.h"
 #include "gateway/file_system/process_texts.h"
 #include "gateway/file_system/types.h"
 #include "store/base/mutex.h"
@@ -45,13 +41,7 @@ public:
     store::Origin of(const Caller& caller, const Operation* change = nullptr)
         CFSGATE_EXCLUDES(mutex_);
 
-    /// An API worker logs "update VM ID:" with the web user before it changes a guest. The saves of
-    /// that guest are then this user's operation, until the worker may have begun another request.
-    void note_log_entry(pid_t pid, std::string_view user, std::string_view message)
-        CFSGATE_EXCLUDES(mutex_);
-    /// The worker logs after it has locked the guest, and asks for the tree's version when a request
-    /// begins. Any such question after the log entry can therefore be that of the next request.
-    void note_version_request(pid_t pid) CFSGATE_EXCLUDES(mutex_);
+    OperationMarks& marks() const { return *marks_; }
 
 private:
     struct Process {
@@ -64,23 +54,6 @@ private:
         bool is_command = false;
     };
 
-    struct Announcement {
-        std::uint32_t vmid = 0;
-        std::string user;
-        std::uint64_t operation = 0;
-        std::uint32_t time = 0;
-    };
-
-    struct CommandRun {
-        store::OperationMark mark;
-        std::chrono::steady_clock::time_point last;
-        std::set<std::string> written;
-    };
-
-    void mark_call(const Process& process, const Operation* change, store::Origin& origin)
-        CFSGATE_EXCLUDES(mutex_);
-    void continue_command(const Operation& change, store::OperationMark& mark)
-        CFSGATE_REQUIRES(mutex_);
     static std::string name_now(const Process& process);
     std::shared_ptr<const Process> known(pid_t pid) CFSGATE_EXCLUDES(mutex_);
     void remember(std::shared_ptr<const Process> process) CFSGATE_EXCLUDES(mutex_);
@@ -92,11 +65,7 @@ private:
     Mutex mutex_;
     /// The last one first.
     std::list<std::shared_ptr<const Process>> processes_ CFSGATE_GUARDED_BY(mutex_);
-    std::map<pid_t, Announcement> announcements_ CFSGATE_GUARDED_BY(mutex_);
-    std::map<std::uint64_t, CommandRun> commands_ CFSGATE_GUARDED_BY(mutex_);  ///< by process
-    std::atomic<bool> has_announcements_{false};
-    /// Starts at a value that no earlier daemon has used.
-    std::atomic<std::uint64_t> next_operation_;
+    const std::shared_ptr<OperationMarks> marks_;
 };
 
 }  // namespace cfsgate::gateway

@@ -73,7 +73,7 @@ void add_guest(std::string& text, std::uint32_t vmid, std::string_view propertie
 Answer Requests::answer(const Client& client, std::int32_t id, std::string_view body) const {
     switch (id) {
         case kGetVersion:
-            Activity(files_).origins().note_version_request(client.pid);
+            Activity(files_).origins().marks().note_version_request(client.pid);
             return text(VirtualEntry::Version, body);
         case kGetMembers: return text(VirtualEntry::Members, body);
         case kGetGuests: return text(VirtualEntry::VmList, body);
@@ -141,7 +141,7 @@ Answer Requests::log_message(const Client& client, std::string_view body) const 
     const std::string_view message = in.take_rest();
     if (in.failed() || message.empty()) return failed(EINVAL);
     if (priority > kPriorityMax) return {};
-    Activity(files_).origins().note_log_entry(client.pid, user, message);
+    Activity(files_).origins().marks().note_log_entry(client.pid, user, message);
     values_.report({priority, std::string(user), std::string(tag),
                     std::string(message.substr(0, message.find('\0'))), client.pid});
     return {};

@@ -36,6 +36,7 @@ constexpr auto make_path_rules() {
     constexpr unsigned kIdentity = trait_set(OfCluster);
     constexpr unsigned kNodeKey = trait_set(OfCluster, Issued);
     constexpr unsigned kLasting = trait_set(Lasting);
+    constexpr unsigned kOfGuest = trait_set(UnderGuestLock);
     // The first match applies.
     // clang-format off
     return std::to_array<PathRule>({
@@ -44,8 +45,8 @@ constexpr auto make_path_rules() {
         {"ha/crm_commands", Runtime, trait_set(HaStatus), "domain-ha"},
         {"ha/*", Configuration, 0, "domain-ha"},
 
-        {"nodes/*/qemu-server/*.conf", Configuration, 0, "/var/lock/qemu-server/lock-*.conf"},
-        {"nodes/*/lxc/*.conf", Configuration, 0, "/run/lock/lxc/pve-config-*.lock"},
+        {"nodes/*/qemu-server/*.conf", Configuration, kOfGuest, "/var/lock/qemu-server/lock-*.conf"},
+        {"nodes/*/lxc/*.conf", Configuration, kOfGuest, "/run/lock/lxc/pve-config-*.lock"},
         {"nodes/*/config", Configuration, 0, "/var/lock/pvenode.lock"},
         {"nodes/*/qemu-server", Configuration, kLasting},
         {"nodes/*/lxc", Configuration, kLasting},
@@ -60,8 +61,8 @@ constexpr auto make_path_rules() {
 
         {"sdn/.lock", Runtime, 0, "domain-sdn"},
         {"sdn/.running-config", State, 0, "domain-sdn"},
-        {"sdn/pve-ipam-state.json", State},
-        {"sdn/mac-cache.json", State, trait_set(Routine)},
+        {"sdn/pve-ipam-state.json", State, kOfGuest},
+        {"sdn/mac-cache.json", State, kOfGuest | trait_set(Routine)},
         {"sdn/*.cfg", Configuration, 0, "domain-sdn"},
         {"priv/wg-keys.cfg", Credentials, 0, "domain-sdn"},
 

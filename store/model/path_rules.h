@@ -49,6 +49,8 @@ enum class PathTrait : std::uint16_t {
     Issued = 64,      ///< valid only with the current kAuthorityKeyFile
     Heartbeat = 128,  ///< rewritten every few seconds from what its writer knows anyway
     HaStatus = 256,   ///< the HA services must be able to write it, even in a full tree
+    /// Proxmox VE saves it while it has locked a guest.
+    UnderGuestLock = 512,
 };
 bool has_trait(std::string_view path, PathTrait trait);
 /// Runtime state, and the paths with the trait Routine.

@@ -172,6 +172,27 @@ def test_the_cluster_log_names_the_web_user_of_one_request():
             (1, None), (2, "kim@pve"), (1, None)]
 
 
+def test_the_saves_under_one_guest_lock_are_one_edit():
+    service = f"cfsgate-edits-{os.getpid()}"
+    container, ipam = "nodes/n1/lxc/200.conf", "sdn/pve-ipam-state.json"
+    with cfs.Daemon(node_name="n1", arguments=["--ipc", service]) as daemon, \
+            Client(service) as worker:
+        for directory in ("nodes/n1/lxc", "sdn", "priv/lock"):
+            os.makedirs(daemon.path(directory), exist_ok=True)
+        for address in (b"192.0.2.10", b"192.0.2.99"):
+            line = b"net0: name=eth0,ip=%s/24\n" % address
+            worker.text(GET_FS_VERSION)
+            cfs.replace(daemon.path(container), b"[pve:pending]\n" + line)
+            os.mkdir(daemon.path("priv/lock/ipam"))
+            worker.text(GET_FS_VERSION)
+            cfs.replace(daemon.path(ipam), address)
+            os.rmdir(daemon.path("priv/lock/ipam"))
+            cfs.replace(daemon.path(container), line)
+        daemon.client("undo", "--guest", "200")
+        assert daemon.get(container) == b"net0: name=eth0,ip=192.0.2.10/24\n"
+        assert daemon.get(ipam) == b"192.0.2.10"
+
+
 def test_a_start_in_the_cluster_log_protects_a_guest_without_pvestatd():
     service = f"cfsgate-edits-{os.getpid()}"
     with cfs.Daemon(node_name="n1", arguments=["--ipc", service]) as daemon, \

@@ -248,6 +248,7 @@ cfsgate_test(gateway_test PROGRAM gateway THREADS
     gateway/file_system/kept_texts_test.cc
     gateway/file_system/lock_table_test.cc
     gateway/file_system/open_files_test.cc
+    gateway/file_system/operation_marks_test.cc
     gateway/file_system/origins_test.cc
     gateway/file_system/virtual_files_test.cc
     gateway/fuse/connection_test.cc
