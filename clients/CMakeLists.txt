@@ -144,6 +144,7 @@ add_library(cfsgate_client_parts STATIC
   git/update.cc
   history/edit_text.cc
   history/guest_locks.cc
+  history/neighbor_text.cc
   history/pager.cc
   history/plain_files.cc
   history/position.cc

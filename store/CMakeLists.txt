@@ -130,6 +130,7 @@ add_library(cfsgate_store STATIC
   history/saves/edits.cc
   history/saves/forward_saves.cc
   history/saves/grouping.cc
+  history/saves/neighbors.cc
   history/saves/purge_saves.cc
   history/saves/reverse_saves.cc
   history/saves/save.cc

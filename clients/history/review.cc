@@ -173,10 +173,10 @@ int run_reviewed(const Arguments& arguments, const ReviewedCommand& command) {
     return print_result(arguments, command.read(*answer.response), *answer.response);
 }
 
-int run_restore_request(const Arguments& arguments, const requests::Restore& request,
-                        const std::string& operand, const std::string& file_label,
-                        const std::vector<std::string>& without_comments) {
-    const auto ask_daemon = [&](const std::optional<nlohmann::json>& response) {
+ReviewedCommand reviewed_restore(const Arguments& arguments, const requests::Restore& request,
+                                 const std::string& operand, const std::string& file_label,
+                                 const std::vector<std::string>& without_comments) {
+    const auto ask_daemon = [=, &arguments](const std::optional<nlohmann::json>& response) {
         const auto preview = response
                                  ? std::optional(responses::decode<responses::Restored>(*response))
                                  : std::nullopt;
@@ -185,7 +185,7 @@ int run_restore_request(const Arguments& arguments, const requests::Restore& req
         if (preview) next.edit = preview->position.edit;
         return with_path_hint(arguments, operand, ask(arguments.control, next));
     };
-    const auto read_response = [&](const nlohmann::json& response) {
+    const auto read_response = [=, &arguments](const nlohmann::json& response) {
         const auto done = responses::decode<responses::Restored>(response);
         for (const std::string& file : without_comments) {
             if (!restores_file(done, file)) continue;
@@ -194,7 +194,14 @@ int run_restore_request(const Arguments& arguments, const requests::Restore& req
         }
         return preview_restore(arguments, request, done, file_label);
     };
-    return run_reviewed(arguments, {ask_daemon, read_response});
+    return {ask_daemon, read_response};
+}
+
+int run_restore_request(const Arguments& arguments, const requests::Restore& request,
+                        const std::string& operand, const std::string& file_label,
+                        const std::vector<std::string>& without_comments) {
+    return run_reviewed(
+        arguments, reviewed_restore(arguments, request, operand, file_label, without_comments));
 }
 
 }  // namespace cfsgate::clients

@@ -60,7 +60,11 @@ void set_review_fields(Request& request, const Arguments& arguments,
 
 /// For `restore` and `undo`. `operand`: the request's path as typed, or empty. `file_label`: what
 /// the result calls the request's `file`. `without_comments`: the files in it that have lost their
-/// comments; a notice names those that the plan uses.
+/// comments; a notice names those that the plan uses. The result borrows `arguments`.
+ReviewedCommand reviewed_restore(const Arguments& arguments, const requests::Restore& request,
+                                 const std::string& operand, const std::string& file_label = {},
+                                 const std::vector<std::string>& without_comments = {});
+/// Runs that command.
 int run_restore_request(const Arguments& arguments, const requests::Restore& request,
                         const std::string& operand, const std::string& file_label = {},
                         const std::vector<std::string>& without_comments = {});

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "gateway/api/responses_author.h"
 #include "store/base/fields.h"
 
 namespace cfsgate::responses {
@@ -71,14 +72,54 @@ struct SkippedPath {
     CFSGATE_FIELDS(path, why);
 };
 
+struct NeighborFile {
+    std::string what;
+    std::string path;
+    std::optional<std::string> moved_from = {};
+
+    CFSGATE_FIELDS(what, path, if_set(moved_from));
+};
+
+struct Neighbor {
+    std::uint64_t version = 0;
+    std::int64_t time = 0;
+    std::optional<Author> by;
+    bool other_files = false;  ///< it changed a file that the undone edit did not
+    std::vector<NeighborFile> files = {};
+
+    CFSGATE_FIELDS(version, time, if_set(by), other_files, files);
+};
+
+/// The edits close in time to an undone one, which the undo leaves in place.
+struct Neighbors {
+    std::vector<Neighbor> edits = {};            ///< newest first
+    std::optional<std::string> incomplete = {};  ///< for display: why there may be more
+
+    CFSGATE_FIELDS(edits, if_set(incomplete));
+};
+
+/// Another state of a file at which an undone edit may have begun.
+struct OtherBeginning {
+    std::string path;
+    std::uint64_t version = 0;
+    bool exists = true;  ///< in that state
+    std::string why;     ///< for display, after the path
+
+    CFSGATE_FIELDS(path, version, exists, why);
+};
+
 struct Restored : Changes {
     Position position;
     std::vector<SkippedPath> left;
     std::uint64_t total = 0;
     std::optional<std::vector<PlannedOperation>> operations;  ///< of a dry run
     std::optional<std::string> snapshot;
+    /// Of an undo's dry run. They are not part of the plan's digest.
+    std::optional<Neighbors> neighbors;
+    std::optional<std::vector<OtherBeginning>> other_beginnings;
 
-    CFSGATE_FIELDS(base(Changes), position, left, total, if_set(operations), if_set(snapshot));
+    CFSGATE_FIELDS(base(Changes), position, left, total, if_set(operations), if_set(snapshot),
+                   if_set(neighbors), if_set(other_beginnings));
 };
 
 struct MergedPath {

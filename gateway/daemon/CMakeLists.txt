@@ -26,6 +26,7 @@ add_library(cfsgate_daemon STATIC
   control/commands/status.cc
   control/commands/trial.cc
   control/commands/watch.cc
+  control/edit_boundaries.cc
   control/metrics_text.cc
   control/purge_worker.cc
   control/server.cc

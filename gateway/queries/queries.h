@@ -74,6 +74,8 @@ Result<responses::Content> get(const store::ReadView& tree, const requests::Get&
 // --- Parts of responses ---
 
 responses::StoredEntry describe_entry(const Inode& inode);
+/// None if it was not recorded.
+std::optional<responses::Author> describe_author(const store::Origin& origin);
 responses::BackedUp describe_backup(const store::BackupHeader& header);
 responses::Checked describe_check(const store::CheckReport& report, const char* scope);
 responses::Position describe_position(const store::HistoryPoint& point);

@@ -19,21 +19,6 @@ namespace {
 
 using store::HistoryRecord;
 
-/// None if it was not recorded.
-std::optional<responses::Author> describe_author(const store::Origin& origin) {
-    if (origin.door == store::Door::Unknown) return {};
-    const auto if_known = [](const std::string& text) {
-        return text.empty() ? std::nullopt : std::optional(text);
-    };
-    return responses::Author{.door = std::string(to_string(origin.door)),
-                             .uid = origin.uid,
-                             .program = if_known(origin.program),
-                             .login = if_known(origin.login),
-                             .user = if_known(origin.user),
-                             .host = if_known(origin.host),
-                             .task = if_known(origin.mark.task)};
-}
-
 std::optional<responses::Side> edit_side(const std::optional<store::SavedEntry>& entry,
                                          bool with_data) {
     if (!entry) return {};
@@ -91,6 +76,20 @@ void describe_edit(const Source& source, const store::Edit& edit, const requests
     }
     for (const store::FileEdit& file : edit.files)
         entries.push_back(describe_file(shared, file, request));
+}
+
+std::optional<responses::Author> describe_author(const store::Origin& origin) {
+    if (origin.door == store::Door::Unknown) return {};
+    const auto if_known = [](const std::string& text) {
+        return text.empty() ? std::nullopt : std::optional(text);
+    };
+    return responses::Author{.door = std::string(to_string(origin.door)),
+                             .uid = origin.uid,
+                             .program = if_known(origin.program),
+                             .login = if_known(origin.login),
+                             .user = if_known(origin.user),
+                             .host = if_known(origin.host),
+                             .task = if_known(origin.mark.task)};
 }
 
 Result<std::string> read_export_key(const std::string& directory) {

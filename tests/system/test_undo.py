@@ -6,6 +6,7 @@ import json
 import os
 import pty
 import re
+import shlex
 import shutil
 import stat
 import subprocess
@@ -14,7 +15,7 @@ import time
 import pytest
 
 import cfs
-from harness import recordings, replay
+from harness import recordings, replay, undo_oracle
 from ipc_client import Client
 
 GUEST = "nodes/pve1/qemu-server/100.conf"
@@ -188,6 +189,87 @@ def test_undo_reverts_a_key_with_the_certificate_written_before_it(daemon):
             save(daemon, path, content)
     run(daemon, "undo", pair[1])
     assert [text(daemon, path) for path in pair] == ["old", "old"]
+
+
+def save_each(daemon, *saves):
+    """Makes one edit for each (path, text), after a pause that sets them apart from earlier ones.
+    Returns their versions."""
+    undo_oracle.await_isolation(daemon)
+    script = "".join(f"echo {content} >{daemon.path(path)}\n" for path, content in saves)
+    cfs.run("bash", "-ec", script, check=True)
+    listed = daemon.request("history", count=len(saves))["edits"]
+    return [edit["version"] for edit in reversed(listed)]
+
+
+def test_undo_names_its_neighbors_and_offers_to_undo_them(daemon):
+    first, second, own, _, last = save_each(
+        daemon, ("a", "1"), ("a", "2"), ("b", "3"), ("authkey.pub", "routine"), ("c", "4"))
+    daemon.put("by-cfsgate", b"x")
+    preview = daemon.client("undo", "b", "--dry-run", "--json")
+    assert f"cfsgate undo --edit {last},{own},{second},{first} --control" in preview.stderr
+    save_each(daemon, ("later", "5"))
+
+    done = daemon.client("undo", "b", "--json", "--plan", json.loads(preview.stdout)["plan"])
+    assert [(edit["version"], edit["by"]["program"], edit["files"])
+            for edit in json.loads(done.stdout)["neighbors"]["edits"]] == [
+        (version, "bash", [{"what": what, "path": path}]) for version, what, path in
+        ((last, "create", "c"), (second, "modify", "a"), (first, "create", "a"))]
+    assert re.search(rf"{second} .*bash +modify +a\n", done.stderr)
+    rest = cfs.cfsgate(*shlex.split(done.stderr.split("too: cfsgate ")[1]))
+    assert (rest.returncode, rest.stderr) == (0, ""), "an undone edit is not left in place"
+    assert [path for path in ("a", "b", "c", "later") if exists(daemon, path)] == ["later"]
+
+
+def test_a_terminal_is_asked_if_a_neighbor_changed_another_file(daemon):
+    for path in "abc":
+        daemon.put(path, b"old\n")
+    save_each(daemon, ("a", "1"), ("a", "2"))
+    code, shown = on_terminal(daemon, "undo", "a", typed="no\n")
+    assert code == 0 and "1 neighboring edit " in shown
+
+    _, second, third = save_each(daemon, ("a", "3"), ("b", "4"), ("c", "5"))
+    code, shown = on_terminal(daemon, "undo", "c", typed="no\n")
+    assert code == 1 and f"Undo only edit {third}?" in shown and text(daemon, "c") == "5\n"
+    for words in (("c", "--yes"), ("--edit", str(second))):
+        assert on_terminal(daemon, "undo", *words, typed="no\n")[0] == 0
+
+
+def test_a_list_of_edits_stops_at_a_refusal(daemon):
+    first, second, third = save_each(daemon, ("a", "1"), ("b", "2"), ("c", "3"))
+    daemon.put("b", b"changed")
+    for invalid in (f"{third},", f"{third},x", f"{third},,{first}"):
+        assert "invalid value" in run(daemon, "undo", "--edit", invalid, code=2)
+    run(daemon, "undo", "--edit", f"{third},{first}", "--plan", "digest", code=2)
+    said = run(daemon, "undo", "--edit", f"{first},{third},{second}", code=1)
+    assert "b has changed since" in said and f"not undone: {second},{first};" in said
+    assert [path for path in "abc" if exists(daemon, path)] == ["a", "b"]
+
+
+def test_the_search_for_neighbors_stops_at_100(daemon):
+    versions = save_each(daemon, *((f"f{number}", "x") for number in range(121)))
+    for own, nearest in ((0, versions[:101]), (60, versions[10:111]), (120, versions[20:])):
+        said = run(daemon, "undo", f"f{own}", "--dry-run")
+        assert undo_oracle.offered_edits(said) == nearest[::-1]
+        assert "the search stops at 100" in said
+
+
+def test_a_slow_flush_does_not_split_a_command(tmp_path):
+    stall = tmp_path / "stall"
+    shim = {"LD_PRELOAD": cfs.program("stall_shim.so"), "STALL_FILE": str(stall)}
+    with cfs.Daemon(environment=shim) as daemon:
+        for name in "ab":
+            (tmp_path / name).write_text("new")
+        stall.touch()
+        with subprocess.Popen(["cp", tmp_path / "a", tmp_path / "b", daemon.mount]) as copy:
+            try:
+                cfs.wait_for(lambda: exists(daemon, "a"), "the first file", 30)
+                with pytest.raises(subprocess.TimeoutExpired):
+                    copy.wait(2.5)
+                assert not exists(daemon, "b")
+            finally:
+                stall.unlink()
+        run(daemon, "undo", "b")
+        assert not exists(daemon, "a")
 
 
 def test_a_terminal_gets_color_and_a_pager(daemon):

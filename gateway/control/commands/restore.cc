@@ -7,6 +7,7 @@
 #include "gateway/changes/sources.h"
 #include "gateway/control/change_reports.h"
 #include "gateway/control/command.h"
+#include "gateway/control/edit_boundaries.h"
 #include "gateway/file_system/by_path.h"
 #include "gateway/queries/queries.h"
 #include "store/model/operation_text.h"
@@ -98,6 +99,7 @@ Result<responses::Restored> respond(ControlContext& context, const requests::Res
         const auto& first = std::ranges::min(undone.files, {}, &store::FileEdit::previous);
         response.position = {first.previous.value(), first.previous_version.value(), undone.time,
                              undone.sequence.value(), undone.version.value()};
+        if (request.dry_run) describe_boundaries(context, undone, response);
     }
     for (const store::LeftPath& left : outcome.plan.left)
         response.left.push_back({left.path, left.why});

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+// Finds the edits that may belong to the same operation as a given one.
+//
+// History joins saves only on evidence, so one command can be several edits. An edit's *neighbors* are
+// the same node's edits before and after it, chained by gaps of at most 2 s, whatever their process or
+// path. They can be unrelated. Undo therefore names them, but neither reverses them nor refuses.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "store/history/saves/edit_search.h"
+
+namespace cfsgate::store {
+
+inline constexpr std::size_t kNeighborsMax = 100;
+
+struct Neighbor {
+    struct File {
+        EditKind kind = EditKind::Modify;
+        std::string path;
+        std::string moved_from;
+    };
+
+    Version version;
+    std::uint32_t time = 0;
+    Origin origin;
+    std::vector<File> files = {};  ///< without routine ones
+    bool has_other_files = false;  ///< that the given edit has not changed
+};
+
+struct Neighbors {
+    std::vector<Neighbor> edits = {};  ///< newest first
+    std::string why_incomplete = {};   ///< empty if there are no others
+};
+
+/// Whether the current tree has this entry at the path, or for none, lacks the path.
+using IsCurrent = std::function<Result<bool>(const std::string&, const std::optional<SavedEntry>&)>;
+
+/// Omits edits of routine files, and those that have been reverted. cfsgate's own edits have known
+/// boundaries, so they neither have neighbors nor count as such. Errors: those of reading history.
+Result<Neighbors> find_neighbors(const SaveSource& source, const Edit& edit,
+                                 const IsCurrent& is_current);
+
+}  // namespace cfsgate::store
