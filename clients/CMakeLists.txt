@@ -264,6 +264,7 @@ set(console_pages
   compare.js
   dom.js
   edits.js
+  guest_summary.js
   guests.js
   icon.svg
   index.html

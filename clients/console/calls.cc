@@ -3,10 +3,12 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <sstream>
 
 #include "clients/diagnosis/host_findings.h"
 #include "clients/instance/status_client.h"
+#include "clients/terminal/change.h"
 
 namespace cfsgate::console {
 namespace {
@@ -47,6 +49,7 @@ constexpr std::array kCommands{
     Known{"guests take"},
     Known{"log"},
     Known{"restore"},
+    Known{"try"},
     Known{"undo"},
 };
 
@@ -81,6 +84,17 @@ Status add_option(const std::string& name, const json& value, std::vector<std::s
     return {};
 }
 
+/// Adds `login_name` to each author, because the page cannot look up a UID. `names` caches them by login.
+void name_authors(json& value, std::map<std::string, std::string>& names) {
+    if (!value.is_structured()) return;
+    for (json& part : value) name_authors(part, names);
+    const auto by = value.find("by");
+    if (by == value.end() || !by->contains("login") || !by->at("login").is_string()) return;
+    const auto [name, is_new] = names.try_emplace(by->at("login").get<std::string>());
+    if (is_new) name->second = clients::author_name({.door = "", .login = name->first});
+    (*by)["login_name"] = name->second;
+}
+
 }  // namespace
 
 Result<Request> read_request(json object) {
@@ -89,7 +103,11 @@ Result<Request> read_request(json object) {
 }
 
 json response_for_page(const std::string& control, const json& request, json response) {
-    if (request.at("command") != requests::Status::kCommand) return response;
+    if (request.at("command") != requests::Status::kCommand) {
+        std::map<std::string, std::string> names;
+        name_authors(response, names);
+        return response;
+    }
     const responses::Status status = responses::decode_status(response);
     json completed = responses::encode(status);
     completed.update(response, /*merge_objects=*/true);

@@ -21,7 +21,7 @@ import cluster
 import machines
 from browser import Browser, Console, proof
 
-from harness import logins
+from harness import logins, undo_oracle
 from harness.clusters import start_cluster
 pytestmark = [pytest.mark.ci, pytest.mark.needs(browser.why_not)]
 
@@ -191,10 +191,13 @@ def test_the_page_fits_a_phone(places):
     with Console(*places) as console, Browser(width=390, height=800, dark=True) as phone:
         phone.open(console.address)
         for view, text in (("Files", "cluster-id"), ("Guests", "No guests."), ("Membership", "Join a cluster"),
-                           ("Cluster", HEALTHY), ("History", "Source node")):
+                           ("Cluster", HEALTHY), ("History", "created cluster-id")):
             phone.press(view)
             phone.sees(text)
             assert phone.run("return document.documentElement.scrollWidth") <= 390, view
+        assert phone.run('return document.querySelector(".edits").getBoundingClientRect().top') < 220
+        phone.press("Filters")
+        phone.sees("Source node")
         assert phone.run('return matchMedia("(prefers-color-scheme: dark)").matches')
 
 
@@ -460,7 +463,7 @@ def test_the_timeline_has_pages_and_filters(make_daemon, page):
         lists(page, created[:30])
 
         filter_by(page, "Author", "CP")  # its only edit is not in the first response
-        lists(page, [f"created {GUEST}"])
+        lists(page, ["created 100 (web)"])
         filter_by(page, "Author", "tee")
         for start in (0, 30):
             lists(page, created[start:start + 30])
@@ -479,7 +482,7 @@ def test_the_timeline_has_pages_and_filters(make_daemon, page):
 
         page.press("Guests")
         page.press("History of guest 100")
-        lists(page, [f"created {GUEST}"])
+        lists(page, ["created 100 (web)"])
         filter_by(page, "Guest (VMID)", "101")
         page.sees("No edits found.")
     daemon.stop()
@@ -531,6 +534,49 @@ def test_an_undo_preview_shows_the_whole_undo(make_daemon, page):
     daemon.stop()
 
 
+def test_an_undo_preview_names_neighbors_and_an_uncertain_beginning(make_daemon, page):
+    daemon = make_daemon().start()
+    daemon.put("a.cfg", b"old\n")
+    undo_oracle.await_isolation(daemon)
+    cfs.run(*logins.logged_in(65534, "sh", "-c", "echo 1 >'<b>'; echo 2 >a.cfg; echo 3 >>a.cfg"),
+            cwd=daemon.mount, check=True)
+    own, *others = (str(edit["version"]) for edit in daemon.request("history", count=3)["edits"])
+    with Console(*places_of(daemon)) as console:
+        page.open(console.address)
+        filter_by(page, "Author", "nobody")
+        lists(page, ["changed a.cfg", "changed a.cfg", "created <b>"])
+        page.press("Undo")
+        page.sees("uncertain: a.cfg was appended to", "nobody, sh · created <b>", "After this operation",
+                  f"cfsgate undo --edit {own},{','.join(others)}")
+        assert page.text().index("After this operation") < page.text().index("write a.cfg")
+        assert page.run('return document.querySelector("dialog .main").disabled')
+        keep_picture(page, "neighbors")
+        check_accessibility(page)
+        page.press("css:dialog .warn button")
+        page.sees("Restore an earlier version", "1\told")
+        page.press("Cancel")
+        page.press("Undo")
+        page.press("Use the beginning shown here")
+        page.press("Undo this edit")
+        page.sees("Undo complete.", f"cfsgate undo --edit {','.join(others)}")
+    assert daemon.get("a.cfg") == b"2\n"
+    daemon.stop()
+
+
+def test_a_trial_is_rolled_back(make_daemon, page):
+    daemon = make_daemon().start()
+    daemon.put("datacenter.cfg", b"keyboard: de\n")
+    daemon.client("try", "datacenter.cfg")
+    daemon.put("datacenter.cfg", b"keyboard: fr\n")
+    with Console(*places_of(daemon)) as console:
+        page.open(console.address)
+        page.press("Cluster")
+        page.press("Roll back")
+        page.sees("was rolled back")
+    assert daemon.get("datacenter.cfg") == b"keyboard: de\n"
+    daemon.stop()
+
+
 WEB = """agent: 1
 boot: order=scsi0
 cores: 2
@@ -556,7 +602,7 @@ def test_a_guest_edit_is_reviewed_and_restored(make_daemon, page):
     save(daemon, "storage.cfg", "dir: local\n")
     with Console(*places_of(daemon)) as console:
         page.open(console.address)
-        page.press(f"changed {GUEST}")
+        page.press("changed 100 (web): memory, net0")
         page.sees("tag=20", "History of guest 100")
         assert marked_words(page) == [["4096", "10"], ["8192", "20"]]
         keep_picture(page, "history")
@@ -568,7 +614,7 @@ def test_a_guest_edit_is_reviewed_and_restored(make_daemon, page):
         assert "The result will differ" not in page.text()
         page.keys("Escape")
 
-        page.press(f"changed {GUEST}")
+        page.press("changed 100 (web): memory, net0")
         page.press("css:.edits > li:nth-child(3) summary")
         page.press("Restore the previous version")
         page.sees("The result will differ from this version")

@@ -13,8 +13,8 @@ const BOX = { width: 210, height: 96 };
 // These are named on their node; the others are only counted there.
 const MARKS = { "trial-pending": "cluster.trial", "unmerged-changes": "cluster.unmerged" };
 // The finding disappears with the next status, so only a failure is shown.
-async function confirmTrial(node) {
-  const done = await run({ command: "confirm", options: { node } }).catch((error) => ({ errors: error.message }));
+async function endTrial(command, options) {
+  const done = await run({ command, options }).catch((error) => ({ errors: error.message }));
   if (done.code !== 0) alert(done.errors);
 }
 const ACTIONS = {
@@ -22,7 +22,9 @@ const ACTIONS = {
   "trial-pending": ({ node }) => [
     make("a", { href: historyUrl({ node }) }, t("cluster.see_edits", { node })),
     " ",
-    make("button", { onclick: () => confirmTrial(node) }, t("cluster.confirm")),
+    make("button", { onclick: () => endTrial("confirm", { node }) }, t("cluster.confirm")),
+    " ",
+    make("button", { onclick: () => endTrial("try", { node, rollback: true }) }, t("cluster.roll_back")),
   ],
 };
 

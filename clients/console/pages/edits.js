@@ -2,7 +2,8 @@
 // The timeline of edits, as `cfsgate history` lists them: #/history?guest=...&path=...&author=...&node=...&before=...
 import { ask } from "/api.js";
 import { make, navigate } from "/dom.js";
-import { askWho, authorOf, changesAt, fileChange, fillWith, whoText } from "/past.js";
+import { guestSummary, hasGuestSummary } from "/guest_summary.js";
+import { askWho, authorOf, changesAt, editText, fileChange, fillWith, whoText } from "/past.js";
 import { previewRestore, previewUndo } from "/restore.js";
 import { dateText, t, timeText } from "/texts.js";
 
@@ -30,6 +31,19 @@ function askEdits(fields, isWanted) {
   return request;
 }
 
+// Sets `summary` in the entries of guests. Contents are requested only for the edits on the page.
+async function addGuestSummaries(entries, guest, isWanted) {
+  const keyOf = ({ path, previous }) => `${previous} ${path}`;
+  let rest = entries.filter(hasGuestSummary);
+  while (rest.length > 0) {
+    const range = { before: rest[0].sequence + 1, after: rest.at(-1).sequence - 1, count: PAGE_EDITS };
+    const { edits, more } = await askEdits({ ...range, path: "nodes", guest, patch: true, hide_credentials: true }, isWanted);
+    const summaries = new Map(edits.filter(hasGuestSummary).map((entry) => [keyOf(entry), guestSummary(entry)]));
+    for (const entry of rest) entry.summary = summaries.get(keyOf(entry));
+    rest = more ? rest.filter((entry) => entry.sequence < edits.at(-1).sequence) : [];
+  }
+}
+
 // An edit is a list with one entry for each file. The daemon filters by guest and path, and this function by the rest.
 async function loadPage({ guest, path = "", author = "", node, before = [] }, isWanted) {
   const matches = (entry) =>
@@ -49,6 +63,7 @@ async function loadPage({ guest, path = "", author = "", node, before = [] }, is
     if (!answer.more) break;
     Object.assign(fields, { before: answer.edits.at(-1).sequence, count: REQUEST_EDITS_MAX });
   }
+  await addGuestSummaries(edits.slice(0, PAGE_EDITS).flat(), fields.guest, isWanted);
   return { edits: edits.slice(0, PAGE_EDITS), more: edits.length > PAGE_EDITS, gaps: [...gaps] };
 }
 
@@ -65,7 +80,7 @@ const link = (href, text) => make("a", { href }, text);
 const treeUrl = (path, at) => `#/tree?${new URLSearchParams({ path, at })}`;
 
 function fileItem(file) {
-  const title = t(`edit.${file.what}`, { path: [file.moved_from, file.path, file.moved_to].filter(Boolean).join(" → ") });
+  const title = editText({ ...file, path: file.summary ?? file.path });
   const at = `#${file.sequence}`;
   const vmid = GUEST_FILE.exec(file.path)?.[1];
   const restore = () => previewRestore({ path: file.path, at: file.previous });
@@ -74,6 +89,7 @@ function fileItem(file) {
     make(
       "p",
       { class: "bar" },
+      file.summary && make("code", {}, file.path),
       link(historyUrl({ path: file.path }), t("edit.of_path")),
       vmid && link(historyUrl({ guest: vmid }), t("edit.of_guest", { vmid })),
       link(treeUrl(file.path, file.after ? at : file.previous), t("past.see_then")),
@@ -167,6 +183,16 @@ function filterForm(filters) {
 export function openHistory(root, parameters) {
   const filters = Object.fromEntries(FILTERS.map((name) => [name, parameters.get(name) ?? ""]));
   const list = make("div");
-  root.append(make("h1", {}, t("view.history")), filterForm(filters), list);
+  // On a phone, the form is hidden until this button is pressed or a filter is set.
+  const toggle = make(
+    "button",
+    {
+      class: "show-filters",
+      "aria-expanded": String(Object.values(filters).some(Boolean)),
+      onclick: () => (toggle.ariaExpanded = String(toggle.ariaExpanded !== "true")),
+    },
+    t("filter.toggle"),
+  );
+  root.append(toggle, make("h1", {}, t("view.history")), filterForm(filters), list);
   showEdits(list, { ...filters, before: parameters.getAll("before") });
 }

@@ -21,9 +21,13 @@ export async function fillWith(element, produce) {
 
 // --- What was done ---
 
-// A service runs as root for any of its users, so `uid` names nobody. A login can be a number.
-export const authorOf = ({ user, login }) =>
-  user || (login ? login.replace(/^0$/, "root").replace(/^\d+$/, "uid $&") : t("past.unknown_user"));
+// A service runs as root for any of its users, so `uid` names nobody. A login that this node cannot look up is a number.
+export const authorOf = ({ user, login, login_name: name = login }) =>
+  user || (name ? name.replace(/^0$/, "root").replace(/^\d+$/, "uid $&") : t("past.unknown_user"));
+
+// What an edit did to a file.
+export const editText = ({ what, moved_from, path, moved_to }) =>
+  t(`edit.${what}`, { path: [moved_from, path, moved_to].filter(Boolean).join(" → ") });
 
 export function whoText({ by }) {
   if (!by) return "–";

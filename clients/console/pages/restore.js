@@ -2,11 +2,12 @@
 // Undo and restore: a dialog previews the changes, and makes them when they are confirmed.
 import { ask, runForJson } from "/api.js";
 import { make, navigate } from "/dom.js";
-import { fileChange, fillWith } from "/past.js";
+import { editText, fileChange, fillWith, whoText } from "/past.js";
 import { t, timeText } from "/texts.js";
 
 const OPERATIONS_SHOWN = 500;
 const DIFFS_OPENED = 5;
+const NEIGHBORS_OPENED = 3;
 
 const warning = (text) => make("p", { class: "state warn" }, text);
 
@@ -31,10 +32,40 @@ function plannedDiffs(operations, changes) {
   });
   return planned.map(({ change, isAdjusted }, i) => {
     const sides = { at: change.previous, isReversed: true, heads: [t("past.now"), t("past.afterwards")] };
-    const element = fileChange(change.path, change, sides, () => isAdjusted && warning(t("restore.adjusted")));
+    const title = change.before ? change.path : operationText({ what: "delete", path: change.path });
+    const element = fileChange(title, change, sides, () => isAdjusted && warning(t("restore.adjusted")));
     if (i < DIFFS_OPENED) element.open = true;
     return element;
   });
+}
+
+// `pending`: the version of the undone edit, as long as that is only previewed.
+function neighborNotice({ neighbors: { edits = [], incomplete } = {} }, ...pending) {
+  const versions = [...edits.map((edit) => edit.version), ...pending].sort((one, other) => other - one);
+  const item = (edit) =>
+    make("li", {}, [t("edit.version", edit), edit.by && whoText(edit), edit.files.map(editText).join(", ")].filter(Boolean).join(" · "));
+  return [
+    edits.length > 0 &&
+      make(
+        "details",
+        { class: "neighbors warn", open: edits.length <= NEIGHBORS_OPENED },
+        make("summary", {}, t("undo.neighbors", { count: edits.length })),
+        make("ul", {}, edits.map(item)),
+        make("p", {}, t("undo.neighbors_command"), " ", make("code", {}, `cfsgate undo --edit ${versions}`)),
+      ),
+    incomplete && warning(t("undo.more_neighbors", { why: incomplete })),
+  ];
+}
+
+function otherBeginning(other) {
+  const restore = (event) => {
+    event.target.closest("dialog").close();
+    previewRestore({ path: other.path, at: String(other.version) });
+  };
+  return warning([
+    `${t("undo.uncertain", other)} `,
+    other.exists ? make("button", { onclick: restore }, t("undo.other_version", other)) : t("undo.other_absent"),
+  ]);
 }
 
 function planParts(plan, changes) {
@@ -44,7 +75,10 @@ function planParts(plan, changes) {
     plan.refusal && warning(plan.refusal),
     plan.guests.filter((guest) => guest.change !== "settings").map((guest) => warning(guestText(guest))),
     (plan.effects ?? []).map(warning),
+    (plan.other_beginnings ?? []).map(otherBeginning),
+    neighborNotice(plan, plan.position.edit_version),
     plan.total === 0 && make("p", {}, t("restore.nothing")),
+    plannedDiffs(operations, changes),
     make(
       "ul",
       { class: "operations" },
@@ -52,21 +86,21 @@ function planParts(plan, changes) {
       more > 0 && make("li", {}, t("restore.more", { count: more })),
       plan.left.map((one) => make("li", {}, t("restore.left", one))),
     ),
-    plannedDiffs(operations, changes),
   ];
 }
 
 // Runs the command, because it also takes the guests' locks, which the daemon cannot.
 async function perform(call, plan, force) {
-  const done = await runForJson({ ...call, options: { ...call.options, plan, force } });
+  const done = await runForJson({ ...call, options: { ...call.options, plan: plan.plan, force } });
   if (!done.ok) throw new Error(done.error);
-  return make(
+  const result = make(
     "p",
     { class: "state good", role: "status" },
     t(`${call.command}.done`, { count: done.total }),
     done.snapshot ? ` ${t("restore.kept", { name: done.snapshot })}` : "",
     done.locks_not_taken.map((why) => ` ${t("restore.unlocked", { why })}`),
   );
+  return [result, neighborNotice(plan)];
 }
 
 // `prepare` returns the dry run (`plan`), a sentence about it, and the `changes` that it reverses.
@@ -76,8 +110,10 @@ function openDialog(call, prepare) {
   const footer = make("div", { class: "bar" }, close);
   const title = make("h2", { id: "dialog-title" }, t(`${call.command}.title`));
   const dialog = make("dialog", { "aria-labelledby": title.id, onclose: () => dialog.remove() }, title, body, footer);
-  const force = make("input", { type: "checkbox", onchange: () => (button.disabled = !force.checked) });
-  let previewed; // the digest of the plan that is shown
+  const enable = () => (button.disabled = footer.querySelector("input:not(:checked)") !== null);
+  const checkbox = () => make("input", { type: "checkbox", onchange: enable });
+  const force = checkbox();
+  let previewed; // the plan that is shown
   const confirm = async () => {
     footer.replaceChildren(close);
     close.textContent = t("restore.close");
@@ -92,11 +128,12 @@ function openDialog(call, prepare) {
   dialog.showModal();
   fillWith(body, async () => {
     const { plan, sentence, changes } = await prepare();
-    previewed = plan.plan;
+    previewed = plan;
     const parts = [make("p", {}, sentence), planParts(plan, changes)];
     if (call.command === "restore") parts.push(make("p", { class: "soft" }, t("restore.rules")));
-    button.disabled = Boolean(plan.refusal);
     if (plan.refusal) footer.prepend(make("label", { class: "switch" }, force, t("steps.allow")));
+    if (plan.other_beginnings?.length) footer.prepend(make("label", { class: "switch" }, checkbox(), t("undo.as_shown")));
+    enable();
     if (plan.total > 0) footer.append(button);
     return parts;
   });

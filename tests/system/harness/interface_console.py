@@ -15,7 +15,7 @@ REQUESTS = ["status", "metrics", "ls", "get", "log", "show", "diff", "search", "
 COMMANDS = ["cluster nodes", "cluster networks", "cluster create", "cluster join",
             "cluster invite", "cluster invitations", "cluster delnode", "cluster remove",
             "cluster qdevice-setup", "cluster qdevice-remove", "guests take", "log",
-            "restore", "undo", "confirm"]
+            "restore", "undo", "confirm", "try"]
 
 
 class Client:
