@@ -1,15 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Random sequences of real tools that save one file, each followed by an undo.
+"""Random sequences of real tools that save files, each followed by an undo.
 
-A sequence runs in a directory of its own, where the file is `f`. `$W/new` has its new content.
+A sequence runs in a directory of its own, where the undone file is `f`. `$W/new` has its new
+content. Some tools also change `a` and `b`.
 """
-import collections
 import dataclasses
 import hashlib
-import pathlib
 import random
 import shlex
 import sys
+
+from harness import undo_oracle
 
 PYTHON = f"{sys.executable} -ESB"
 GIT = "git --git-dir=$W/git -c user.name=a -c user.email=a@example.org"
@@ -17,8 +18,8 @@ GIT = "git --git-dir=$W/git -c user.name=a -c user.email=a@example.org"
 
 @dataclasses.dataclass(frozen=True)
 class Tool:
-    """`setup` changes only `$W`. If `is_several`, it is more than one command, so only `f` is
-    compared. If `may_ask`, it passes through a state that nothing tells from a finished one."""
+    """`setup` changes only `$W`. If `is_several`, it makes several edits even on cfsgate's
+    mount. If `may_ask`, it passes through a state that nothing tells from a finished one."""
     command: str
     setup: str = ":"
     is_several: bool = False
@@ -76,8 +77,19 @@ with zipfile.ZipFile(sys.argv[1], "w") as z: z.writestr("f", open(0).read())' $W
     Tool("truncate -s 0 f; cat $W/new >>f", is_several=True, may_ask=True),
     Tool("head -1 $W/new >f; echo a >>f; echo b >>f", is_several=True, may_ask=True),
 ]
+ALL_NEW = "mkdir $W/all; tee $W/all/a $W/all/b <$W/new >$W/all/f"
 # No other tool can follow these.
-LAST_TOOLS = [Tool("rm f"), Tool("mv f g"), Tool("truncate -s 3 f"), Tool("gzip f")]
+LAST_TOOLS = [Tool("rm f"), Tool("mv f g"), Tool("truncate -s 3 f"), Tool("gzip f"),
+              Tool("rm a f b"),
+              Tool("sed -i 1s/^/m/ a f b"),
+              Tool("perl -pi -e s/^/m/ f a b"),
+              Tool("cp $W/all/* .", ALL_NEW),
+              Tool("rsync -I $W/all/* .", ALL_NEW),
+              Tool("tar -xf $W/tar", f"{ALL_NEW}; tar -C $W/all -cf $W/tar a b f"),
+              Tool("for x in a f b; do cat $W/new >$x; done", is_several=True),
+              Tool("find a b f -exec sed -i 1s/^/m/ {} ';'", is_several=True),
+              Tool("vim -N -u NONE -i NONE -es -c 'set hidden backupskip=' -c 'argdo 1s/^/v/' "
+                   "-c wa -c qa a f b </dev/null", is_several=True)]
 SLOW_TOOLS = [Tool("(sleep 3; cat $W/new) >f"),
               Tool("(head -1 $W/new; sleep 3; cat $W/new) | tee f >/dev/null")]
 PARENTS = {"interactive": ("bash --norc -i <<'END' 2>/dev/null\nunset HISTFILE\n{}\nEND", "{}"),
@@ -87,20 +99,20 @@ PARENTS = {"interactive": ("bash --norc -i <<'END' 2>/dev/null\nunset HISTFILE\n
 PRINT_STATE = "find . -type f ! -name '*~' -exec md5sum {} +; echo end"
 
 
-def states_in(output):
-    return [{line.split()[1]: line.split()[0] for line in part.splitlines() if line}
+def states_in(output, name):
+    """In the form of state_of(), for the directory `name`."""
+    return [{name + line.split()[1][1:]: line.split()[0] for line in part.splitlines() if line}
             for part in output.split("end\n")[:-1]]
 
 
-def state_of(directory):
-    """As PRINT_STATE shows it."""
-    return {f"./{path.relative_to(directory)}": hashlib.md5(path.read_bytes()).hexdigest()
-            for path in directory.rglob("*[!~]") if path.is_file()}
+def state_of(tree):
+    return {path: hashlib.md5(content).hexdigest()
+            for path, content in undo_oracle.read_tree(tree).items()}
 
 
 def script_of(seed, directory, tools, choose):
     whole, each = PARENTS[choose.choice(sorted(PARENTS))]
-    lines = ["echo first >f.tmp.1; mv f.tmp.1 f"]
+    lines = ["for x in a b f; do echo first >$x.tmp.1; mv $x.tmp.1 $x; done"]
     for number, tool in enumerate(tools):
         count = choose.choices((2, 30, 300, 1500), (8, 8, 3, 1))[0]
         lines += [f"seq -f '{number} {seed} line %g' {count} >$W/new", tool.setup,
@@ -111,10 +123,10 @@ def script_of(seed, directory, tools, choose):
 
 
 def run_sequences(seeds, tree, sh, undo, mount=None, is_marked=True, pauses=False):
-    """`sh` returns the output of a script, and `undo` the finished command for a path. `mount` is
-    the script's path to `tree`, if that differs. Returns how many undos were right and refused, and
-    a description of each wrong one."""
-    counts, wrong = collections.Counter(), []
+    """`sh` returns the output of a script, and `undo` the finished command for its arguments.
+    `mount` is the script's path to `tree`, if that differs. Returns the outcome of each undo, and a
+    description of each unexpected one."""
+    outcomes, wrong = [], []
     for seed in seeds:
         choose = random.Random(seed)
         last = TOOLS + LAST_TOOLS
@@ -123,31 +135,26 @@ def run_sequences(seeds, tree, sh, undo, mount=None, is_marked=True, pauses=Fals
             slow = choose.choice(SLOW_TOOLS)
             tools[-1] = slow if choose.random() < 0.5 else dataclasses.replace(
                 tools[-1], setup=f"{tools[-1].setup}; sleep 3")
-        directory = f"{mount or tree}/d{seed}"
-        earlier, later = states_in(sh(script_of(seed, directory, tools, choose)))
-        assert earlier.get("./f") != later.get("./f"), f"{tools[-1]} has changed nothing"
+        name, tool = f"d{seed}", tools[-1]
+        path = f"{name}/f"
+        rest = state_of(tree)
+        output = sh(script_of(seed, f"{mount or tree}/{name}", tools, choose))
+        earlier, later = (rest | state for state in states_in(output, name))
+        assert earlier.get(path) != later.get(path), f"{tool} has changed nothing"
 
-        def compared(state, is_whole=is_marked and not tools[-1].is_several):
-            return state if is_whole else state.get("./f")
-
-        def undone(name=f"d{seed}"):
-            return undo(f"{name}/f"), state_of(pathlib.Path(tree, name))
-        done, state = undone()
-        if done.returncode != 0:
-            outcome = "refused"
+        outcome, said = undo_oracle.judge(undo, path, lambda: state_of(tree), earlier, later)
+        if outcome == undo_oracle.REFUSED:
             # fileinput deletes its f.bak, which is then missing between two contents.
-            reuses_backup = ".bak" in tools[-1].command and any(
-                "fileinput" in tool.command for tool in tools[:-1])
-            is_right = (state == later and "choose one" in done.stdout + (done.stderr or "")
-                        and (tools[-1].may_ask or reuses_backup or not is_marked))
+            reuses_backup = ".bak" in tool.command and any(
+                "fileinput" in other.command for other in tools[:-1])
+            is_expected = "choose one" in said and (tool.may_ask or reuses_backup or not is_marked)
+        elif outcome == undo_oracle.EXACT:
+            again, said = undo_oracle.judge(undo, path, lambda: state_of(tree), later, earlier)
+            is_expected = again == outcome or (again == undo_oracle.PARTIAL and not is_marked)
         else:
-            outcome = "right"
-            is_right = compared(state) == compared(earlier)
-            if is_right:
-                done, state = undone()
-                is_right = done.returncode == 0 and compared(state) == compared(later)
-        counts[outcome if is_right else "wrong"] += 1
-        if not is_right:
-            wrong.append(f"seed {seed}: {[tool.command for tool in tools]}: {earlier} > {later} > "
-                         f"{state}: {done.stdout}{done.stderr or ''}")
-    return counts, wrong
+            is_expected = outcome == undo_oracle.PARTIAL and (tool.is_several or not is_marked)
+        outcomes.append(outcome)
+        print(f"{outcome}: seed {seed}: {tool.command!r}")
+        if not is_expected:
+            wrong.append(f"seed {seed}: {[one.command for one in tools]}: {outcome}: {said}")
+    return outcomes, wrong
