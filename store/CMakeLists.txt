@@ -125,15 +125,17 @@ add_library(cfsgate_store STATIC
   history/removal_guard.cc
   history/replaced_file.cc
   history/saves/condense.cc
+  history/saves/digested_save.cc
   history/saves/edit_follower.cc
   history/saves/edit_search.cc
   history/saves/edits.cc
-  history/saves/forward_saves.cc
+  history/saves/group_reader.cc
   history/saves/grouping.cc
   history/saves/neighbors.cc
   history/saves/purge_saves.cc
-  history/saves/reverse_saves.cc
+  history/saves/related_saves.cc
   history/saves/save.cc
+  history/saves/save_cursor.cc
   history/saves/save_log.cc
   history/saves/save_tracker.cc
   history/saves/saves_file.cc

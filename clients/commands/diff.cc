@@ -52,7 +52,8 @@ int show_last_edit(const Arguments& arguments, const std::string& path) {
     const auto answer = ask_store(arguments, request);
     if (!answer.response || arguments.json)
         return report(arguments, with_path_hint(arguments, arguments.operands[0], answer));
-    for (const responses::EditedFile& edit : answer.decoded().edits) {
+    const std::vector<responses::EditedFile> files = answer.decoded().edits;
+    for (const responses::EditedFile& edit : files) {
         if (side_kind(edit.after) == "directory") {
             return report(
                 {kUsage, "diff: missing position: '" + path +
@@ -61,7 +62,12 @@ int show_last_edit(const Arguments& arguments, const std::string& path) {
         const std::string patch = edit_patch(edit);
         print_patch(patch.empty() ? table_lines({edit_row(edit)}).front() + "\n" : patch);
     }
-    return std::fflush(stdout) == 0 ? kOk : report({kFailed, "cannot write to standard output"});
+    if (std::fflush(stdout) != 0) return report({kFailed, "cannot write to standard output"});
+    // Standard output remains a patch.
+    if (!files.empty() && files.front().other_paths)
+        std::fprintf(stderr, "cfsgate: %s; undo reverses the whole edit\n",
+                     other_files_text(files.front()).c_str());
+    return kOk;
 }
 
 Result<int> run_diff(const Arguments& arguments) {

@@ -64,6 +64,8 @@ std::string edits_as_text(const std::vector<responses::EditedFile>& edits, bool 
                     ? "\033[33m" + lines[i].substr(0, colored) + "\033[m" + lines[i].substr(colored)
                     : lines[i];
         text += '\n';
+        const bool is_last = i + 1 == edits.size() || !is_same_edit(edits[i], edits[i + 1]);
+        if (is_last && edits[i].other_paths) text += "  " + other_files_text(edits[i]) + '\n';
         if (!with_patch) continue;
         const std::string patch = edit_patch(edits[i]);
         text += (::isatty(STDOUT_FILENO) != 0 ? patch_for_terminal(patch, color) : patch) + '\n';

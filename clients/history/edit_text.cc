@@ -7,6 +7,7 @@
 #include "clients/terminal/diff.h"
 #include "clients/terminal/output.h"
 #include "store/base/base64.h"
+#include "store/base/display.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -82,6 +83,15 @@ TableRow edit_row(const responses::EditedFile& edit) {
             edit.transferred ? "state transfer" : or_dash(who_text(edit)),
             edit.what,
             path};
+}
+
+std::string other_files_text(const responses::EditedFile& edit) {
+    if (!edit.other_paths) return "";
+    const std::uint64_t named = edit.other_paths->size();
+    const std::uint64_t all = edit.other_files.value_or(named);
+    return "edit " + std::to_string(edit.version) + " also changed " +
+           printable(joined(*edit.other_paths)) +
+           (all > named ? " and " + counted(all - named, "other file") : "");
 }
 
 std::string patch_for_terminal(std::string_view patch, bool with_color) {

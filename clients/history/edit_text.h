@@ -26,6 +26,9 @@ std::string edit_patch(const responses::EditedFile& edit);
 /// Version, time, node, author, action and path.
 TableRow edit_row(const responses::EditedFile& edit);
 
+/// "edit 13 also changed a, b", for the files that the request did not select; empty if there are none.
+std::string other_files_text(const responses::EditedFile& edit);
+
 /// Escapes control characters, which `patch` needs but a terminal would obey.
 std::string patch_for_terminal(std::string_view patch, bool with_color);
 

@@ -118,6 +118,9 @@ struct EditedFile : Occurrence, Difference {
     std::optional<bool> inferred;
     std::optional<std::uint64_t> files;
     std::uint32_t open_seconds = 0;  ///< for this long, a further save is likely to continue it
+    /// Set if the request selects only some of its files: the number of the others, and the first paths.
+    std::optional<std::uint64_t> other_files;
+    std::optional<std::vector<std::string>> other_paths;
 
     std::optional<std::string> moved_to;
     std::string previous;  ///< the position before the edit changed this file
@@ -128,8 +131,8 @@ struct EditedFile : Occurrence, Difference {
     std::optional<std::string> diff;  ///< added by `watch --saves -p`
 
     CFSGATE_FIELDS(base(Occurrence), base(Difference), transferred, if_set(inferred), if_set(files),
-                   open_seconds, if_set(moved_to), previous, if_set(previous_version), saves,
-                   locked, if_set(hidden), if_set(diff));
+                   open_seconds, if_set(other_files), if_set(other_paths), if_set(moved_to),
+                   previous, if_set(previous_version), saves, locked, if_set(hidden), if_set(diff));
 };
 
 struct Edits {

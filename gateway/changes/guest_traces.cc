@@ -13,7 +13,7 @@
 namespace cfsgate::gateway::daemon {
 namespace {
 
-constexpr std::size_t kTracedEditsPerPage = 256;
+constexpr std::size_t kTracedEditsPerPage = 4096;
 
 /// Sees the edits of one VMID, newest first.
 struct GuestTracer {

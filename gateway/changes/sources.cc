@@ -82,17 +82,6 @@ Result<store::Edit> edit_with_version(const store::History& history,
     return store::find_whole_edit(source, CFSGATE_TRY(history.locate(version)), "");
 }
 
-Result<store::Edit> last_whole_edit(const store::SaveSource& source,
-                                    const store::EditQuery& query) {
-    store::SharedReplay replay;
-    const store::Edit last = CFSGATE_TRY(store::find_last_edit(source, query, &replay));
-    const store::FileEdit& file = last.files.back();
-    auto whole = store::find_whole_edit(source, file.sequence, file.path, &replay);
-    // The first search may then have passed over a later edit.
-    if (whole && last.is_partial) whole->is_partial = true;
-    return whole;
-}
-
 /// None unless `edit` is an undo that was interrupted, and whose own edit the history still has.
 std::optional<store::Edit> edit_undone_by(const store::Edit& edit, const store::History& history,
                                           const store::SaveSource& source) {
@@ -128,7 +117,7 @@ ChangeSource undo_source(const ChangeContext& context, UndoChoice choice, store:
         const store::SaveSource source = save_source(context, history);
         const store::Edit edit =
             CFSGATE_TRY(choice.version ? edit_with_version(history, source, *choice.version)
-                                       : last_whole_edit(source, choice.query));
+                                       : store::find_last_edit(source, choice.query));
         const auto earlier = choice.version ? std::nullopt : edit_undone_by(edit, history, source);
         return Planner([choice, edit, earlier, &undone](
                            const store::PathListing& now,

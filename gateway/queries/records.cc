@@ -19,6 +19,9 @@ namespace {
 
 using store::HistoryRecord;
 
+/// Each entry of an edit repeats them.
+constexpr std::ptrdiff_t kOtherPathsMax = 10;
+
 std::optional<responses::Side> edit_side(const std::optional<store::SavedEntry>& entry,
                                          bool with_data) {
     if (!entry) return {};
@@ -69,10 +72,15 @@ void describe_edit(const Source& source, const store::Edit& edit, const requests
     shared.transferred = edit.transferred;
     shared.inferred = edit.is_inferred();
     shared.files = edit.files.size();
+    if (const auto& others = edit.other_paths; !others.empty()) {
+        shared.other_files = others.size();
+        shared.other_paths.emplace(others.begin(),
+                                   others.begin() + std::min(std::ssize(others), kOtherPathsMax));
+    }
     for (const store::FileEdit& file : edit.files) {
         if (edit.transferred) break;
-        shared.open_seconds =
-            std::max(shared.open_seconds, store::continuation_seconds(file.path, file.after));
+        shared.open_seconds = std::max(shared.open_seconds,
+                                       store::continuation_seconds(file.after, file.after_facts));
     }
     for (const store::FileEdit& file : edit.files)
         entries.push_back(describe_file(shared, file, request));
@@ -172,10 +180,13 @@ Result<responses::Edits> answer(const Source& source, const requests::History& r
                                  .since = request.since,
                                  .until = request.until,
                                  .after = Sequence(request.after),
-                                 .before = Sequence(request.before)};
+                                 .before = Sequence(request.before),
+                                 .with_content = request.patch};
     store::FoundEdits found;
     if (request.last) {
         found.edits.push_back(CFSGATE_TRY(store::find_last_edit(saves, query)));
+        store::select_files(found.edits.back(),
+                            [&](const std::string& file) { return query.selects(file); });
     } else {
         found = CFSGATE_TRY(find(saves, query, request.count));
     }

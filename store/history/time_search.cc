@@ -9,7 +9,7 @@
 #include "store/files/file_io.h"
 #include "store/files/snapshot.h"
 #include "store/history/history.h"
-#include "store/history/saves/save_log.h"
+#include "store/history/saves/save_cursor.h"
 #include "store/history/segment_summary.h"
 #include "store/history/time_lookup.h"
 #include "store/model/path_rules.h"
@@ -41,9 +41,9 @@ Result<std::pair<Sequence, std::optional<std::uint32_t>>> start_of_journal(
     return std::pair(before, std::nullopt);
 }
 
-/// Adds the saves up to the record `upto`. Returns the last record that they cover.
-Result<Sequence> add_saves(const SaveLog& log, Sequence upto, TimeLookup& lookup) {
-    Sequence covered = log.parts().front().header.start.sequence;
+/// Adds the saves from the cursor to the record `upto`. Returns the last record that they cover.
+Result<Sequence> add_saves(SaveCursor& cursor, Sequence upto, TimeLookup& lookup) {
+    Sequence covered = cursor.position();
     const auto add = [&](const Save& save) {
         if (save.sequence > upto) return false;
         const bool jumps = save.kind == SaveKind::Jump;
@@ -55,12 +55,10 @@ Result<Sequence> add_saves(const SaveLog& log, Sequence upto, TimeLookup& lookup
         return false;
     };
     const SaveFilter each{.save = add, .with_content = false};
-    for (const SavesPart& part : log.parts()) {
-        if (part.header.start.sequence >= upto) break;
-        if (part.header.start.sequence > covered) lookup.add_gap(Sequence(covered.value() + 1));
-        const auto read = log.read(part, each);
-        if (!read && !is_damage(read.error())) return tl::unexpected(read.error());
-        if (read) covered = std::min(upto, part.header.end.sequence);
+    while (cursor.position() < upto && !cursor.is_in_journal()) {
+        if (cursor.position() > covered) lookup.add_gap(Sequence(covered.value() + 1));
+        if (CFSGATE_TRY(cursor.newer(each)).gaps.empty())
+            covered = std::min(upto, cursor.position());
     }
     return covered;
 }
@@ -150,17 +148,17 @@ private:
 Result<Sequence> find_state_at_time(const PastSource& source, const JournalReader& journal,
                                     std::uint32_t time, std::uint32_t now) {
     const auto [journal_start, journal_time] = CFSGATE_TRY(start_of_journal(source, journal));
-    const SaveLog log = CFSGATE_TRY(SaveLog::open(source));
-    const bool uses_saves =
-        !log.parts().empty() && log.parts().front().header.start.sequence < journal_start;
-    const HistoryPoint start = uses_saves
-                                   ? log.parts().front().header.start
-                                   : HistoryPoint{journal_start, {}, journal_time.value_or(0)};
+    SaveCursor cursor = CFSGATE_TRY(SaveCursor::open({source, {}, journal_start}));
+    const auto condensed = cursor.condensed_start();
+    const bool uses_saves = condensed && condensed->sequence < journal_start;
+    const HistoryPoint start =
+        uses_saves ? *condensed : HistoryPoint{journal_start, {}, journal_time.value_or(0)};
+    cursor.seek(start.sequence);
     const bool is_empty_tree = start.sequence == Sequence() && source.from_empty;
     TimeLookup lookup(time, now, start.sequence,
                       !is_empty_tree && (uses_saves || journal_time) && start.time <= time);
     const Sequence last =
-        uses_saves ? CFSGATE_TRY(add_saves(log, journal_start, lookup)) : journal_start;
+        uses_saves ? CFSGATE_TRY(add_saves(cursor, journal_start, lookup)) : journal_start;
     CFSGATE_TRY(JournalTimes(journal, lookup, journal_start, last).add_all());
     return lookup.finish();
 }

@@ -312,6 +312,45 @@ def test_watch_reports_the_edits_of_history():
         assert events[::-1] == json.loads(run(daemon, "history", "--json", "-n", "2"))["edits"]
 
 
+def test_every_view_of_one_file_shows_the_whole_edit(daemon):
+    for name in ("a.cfg", "b.cfg"):
+        daemon.put(name, b"old\n")
+    since = str(daemon.status()["tree"]["version"])
+    cfs.run("sed", "-i", "s/old/new/", daemon.path("a.cfg"), daemon.path("b.cfg"), check=True)
+    number = daemon.request("history", count=1)["edits"][0]["version"]
+    for view in ("history", "diff"):
+        assert f"edit {number} also changed b.cfg" in run(daemon, view, "a.cfg")
+    watched = run(daemon, "watch", "--saves", "--json", "-n", "1", "--since", since, "a.cfg")
+    for entry in (json.loads(watched), daemon.request("history", path="a.cfg")["edits"][0],
+                  json.loads(run(daemon, "diff", "--json", "a.cfg"))["edits"][0]):
+        assert entry["version"] == number
+        assert (entry["path"], entry["other_paths"]) == ("a.cfg", ["b.cfg"])
+    # Up to 0.3.0, `history a.cfg` printed the version of that file's save.
+    released = daemon.request("log", path="a.cfg")["records"][0]["version"]
+    assert released < number
+    run(daemon, "undo", "--edit", str(released))
+    assert text(daemon, "a.cfg") == text(daemon, "b.cfg") == "old\n"
+
+
+def test_a_search_does_not_hold_the_contents_of_a_busy_file(daemon):
+    def peak_mib():
+        return int(re.search(rb"VmHWM:\s*(\d+)", cfs.read(f"/proc/{daemon.pid}/status"))[1]) / 1024
+
+    daemon.put("small", b"old\n")
+    for number in range(140):
+        save(daemon, "busy", f"{number:07}\n" * 125_000)
+    daemon.put("small", b"new\n")
+    run(daemon, "snapshot")
+    daemon.restart()
+    before = peak_mib()
+    assert len(edits(daemon, "-n", "1000", "busy")) == 140
+    for path in ("small", "busy"):
+        run(daemon, "undo", path)
+    assert (text(daemon, "small"), text(daemon, "busy")[:8]) == ("old\n", "0000138\n")
+    # A sanitizer keeps freed memory.
+    assert cfs.sanitized() or peak_mib() - before < 70
+
+
 def test_every_command_reads_the_condensed_history():
     with cfs.Daemon(arguments=["--history-mib", "1", "--history-ignore", "noisy*"]) as daemon:
         os.mkdir(daemon.path("ha"))

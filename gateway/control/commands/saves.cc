@@ -11,7 +11,7 @@
 #include "store/base/base64.h"
 #include "store/base/files.h"
 #include "store/base/random_secret.h"
-#include "store/history/saves/forward_saves.h"
+#include "store/history/saves/save_cursor.h"
 #include "store/model/path_rules.h"
 #include "store/store.h"
 
@@ -67,7 +67,9 @@ Result<responses::SavedState> respond(ControlContext& context, const requests::S
         CFSGATE_TRY(store::History::open(context.state_directory, context.store.journal_index()));
     const store::SaveSource source = save_source(context, history);
     CFSGATE_TRY(context.store.sync(source.current));
-    const auto state = CFSGATE_TRY(store::first_state_from(source, Sequence(request.from)));
+    auto cursor = CFSGATE_TRY(store::SaveCursor::open(source));
+    cursor.seek(Sequence(request.from));
+    const auto state = CFSGATE_TRY(cursor.first_state());
     responses::SavedState response{
         .store = source.files.ids.store,
         .durable = source.current.value(),
@@ -87,10 +89,13 @@ Result<responses::Saves> respond(ControlContext& context, const requests::Saves&
     const auto history =
         CFSGATE_TRY(store::History::open(context.state_directory, context.store.journal_index()));
     const store::SaveSource source = save_source(context, history);
-    const auto slice = CFSGATE_TRY(store::read_saves_after(source, Sequence(request.after)));
+    auto cursor = CFSGATE_TRY(store::SaveCursor::open(source));
+    cursor.seek(Sequence(request.after));
+    const auto slice = CFSGATE_TRY(cursor.newer());
+    if (!slice.gaps.empty()) return tl::unexpected(slice.gaps.front());
     responses::Saves response{.store = source.files.ids.store,
-                              .end = slice.end.value(),
-                              .more = slice.end < source.current};
+                              .end = cursor.position().value(),
+                              .more = cursor.position() < source.current};
     if (request.raw) response.body.emplace();
     // Inodes also reveal a rename within a state transfer, which names no other path.
     std::set<std::pair<Sequence, InodeNumber>> credentials;

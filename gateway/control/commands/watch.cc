@@ -29,6 +29,7 @@ namespace cfsgate::gateway::daemon {
 
 struct EditStream {
     std::vector<std::string> paths;
+    bool patch = false;
     std::optional<store::Cursor> anchor;
     store::EditFollower follower;
     std::uint64_t purges = 0;
@@ -145,8 +146,9 @@ void add_events(ControlContext& context, const std::vector<std::string>& paths,
 Result<std::shared_ptr<EditStream>> open_stream(ControlContext& context,
                                                 const requests::FollowEdits& request) {
     const std::vector<std::string> paths = CFSGATE_TRY(watched_paths(context, request));
-    auto kept = context.streams.take(
-        [&](const auto& one) { return one->paths == paths && one->cursor() == request.since; });
+    auto kept = context.streams.take([&](const auto& one) {
+        return one->paths == paths && one->patch == request.patch && one->cursor() == request.since;
+    });
     if (kept) return kept;
     const std::string since = request.since.value_or("");
     const auto parts = split_fields(since, '+');
@@ -165,9 +167,10 @@ Result<std::shared_ptr<EditStream>> open_stream(ControlContext& context,
     }
     return std::make_shared<EditStream>(
         EditStream{paths,
+                   request.patch,
                    anchor,
                    {context.state_directory, context.store.past().ignored(), due, paths,
-                    context.store.journal_index()}});
+                    context.store.journal_index(), request.patch}});
 }
 
 Status take_edits(ControlContext& context, const requests::FollowEdits& request, EditStream& stream,
@@ -177,7 +180,8 @@ Status take_edits(ControlContext& context, const requests::FollowEdits& request,
     store::EditFollower& follower = stream.follower;
     // The held saves can have content that was erased.
     if (std::exchange(stream.purges, context.purges.count()) != context.purges.count())
-        follower = {source.directory, source.ignored, follower.position(), stream.paths};
+        follower = {source.directory, source.ignored, follower.position(),
+                    stream.paths,     source.index,   stream.patch};
     const Sequence current = std::min(CFSGATE_TRY(context.store.read())->journal(),
                                       Sequence(request.until.value_or(UINT64_MAX)));
     CFSGATE_TRY(follower.read(current, std::time(nullptr)));

@@ -9,7 +9,7 @@
 #include <unordered_set>
 
 #include "store/history/history.h"
-#include "store/history/saves/condense.h"
+#include "store/history/saves/save_cursor.h"
 
 namespace cfsgate::store {
 namespace {
@@ -23,6 +23,11 @@ constexpr std::int64_t kIdleSecondsMax = 60;
 constexpr std::uint64_t kFollowedBytes = 12ULL << 20;
 constexpr std::size_t kRecordsPerRead = 10'000;
 
+std::uint64_t memory_of(const DigestedSave& save) {
+    return sizeof(save) + save.path.size() + (save.before ? save.before->text().size() : 0) +
+           (save.after ? save.after->text().size() : 0);
+}
+
 template <class T>
 void remove_marked(std::vector<T>& items, const std::vector<bool>& marks) {
     std::erase_if(items, [&](const T& item) { return marks[std::size_t(&item - items.data())]; });
@@ -32,12 +37,13 @@ void remove_marked(std::vector<T>& items, const std::vector<bool>& marks) {
 }  // namespace
 
 EditFollower::EditFollower(std::string directory, IgnoredPaths ignored, FollowPosition start,
-                           std::vector<std::string> paths, SharedIndex index)
+                           std::vector<std::string> paths, SharedIndex index, bool with_content)
     : directory_(std::move(directory)),
       ignored_(std::move(ignored)),
       start_(std::move(start)),
       paths_(std::move(paths)),
       index_(std::move(index)),
+      with_content_(with_content),
       read_(start_.held.empty() ? start_.after : Sequence(start_.held.begin()->value() - 1)),
       taken_(start_.after) {}
 
@@ -70,22 +76,21 @@ Status EditFollower::read_journal(Sequence current) {
     return bytes_ > kFollowedBytes ? Status() : done;
 }
 
-/// Uses the sources that a listing uses: the condensed history, and the journal after it. With `bridge`,
-/// it reads all of that journal at once, which passes records that are missing or corrupt.
+/// Reads one slice of the condensed history, or else begins to follow the journal. With `bridge`, it
+/// reads all of that journal at once, which passes records that are missing or corrupt.
 Status EditFollower::reopen(Sequence current, bool bridge) {
     live_.reset();
     const History history = CFSGATE_TRY(History::open(directory_, index_));
-    const SaveLog log = CFSGATE_TRY(SaveLog::open(history.source()));
-    for (const SavesPart& part : log.parts()) {
-        if (part.header.end.sequence <= read_) continue;
-        auto saves = log.read(part, {});
-        if (!saves && is_damage(saves.error())) continue;
-        if (!saves) return tl::unexpected(saves.error());
-        skip(read_, part.header.start.sequence);
-        add(*saves, part.header.end);
-        return {};
+    SaveCursor cursor = CFSGATE_TRY(SaveCursor::open({history.source(), ignored_, current}));
+    for (cursor.seek(read_); !cursor.is_in_journal(); read_ = cursor.position()) {
+        SaveSlice<Save> slice = CFSGATE_TRY(cursor.newer());
+        if (slice.gaps.empty()) {
+            add(slice.saves, slice.reached);
+            return {};
+        }
+        skip(read_, cursor.position());
     }
-    SaveTracker tracker = CFSGATE_TRY(tracker_after(history.source(), log, ignored_));
+    SaveTracker tracker = CFSGATE_TRY(cursor.journal_start());
     skip(read_, tracker.point().sequence);
     read_ = std::max(read_, tracker.point().sequence);
     if (bridge) {
@@ -102,6 +107,7 @@ Status EditFollower::reopen(Sequence current, bool bridge) {
 
 void EditFollower::add(std::vector<Save>& saves, const HistoryPoint& reached) {
     if (reached.sequence <= read_) return;
+    std::vector<Save> due;
     for (Save& save : saves) {
         if (save.sequence <= read_) continue;
         if (save.kind == SaveKind::Jump) {
@@ -109,20 +115,27 @@ void EditFollower::add(std::vector<Save>& saves, const HistoryPoint& reached) {
             if (save.sequence.value() > save.from.sequence.value() + 1)
                 skip(std::max(read_, save.from.sequence), save.sequence);
         } else if ((save.sequence > start_.after || start_.held.contains(save.sequence)) &&
-                   !ignored_.contains(save.path) &&
-                   std::ranges::any_of(paths_, [&](const std::string& path) {
-                       return is_within(save.path, path);
-                   })) {
-            bytes_ += weight_of(save);
-            // Otherwise read() sets the time, because the clock of another node can be wrong.
-            arrivals_.push_back(
-                {is_behind_ ? save.stamp.time : 0, continuation_seconds(save.path, save.after)});
-            saves_.push_back(std::move(save));
+                   !ignored_.contains(save.path)) {
+            due.push_back(std::move(save));
         }
+    }
+    for (DigestedSave& save : digest_saves(std::move(due))) {
+        // Any file may later be moved to a selected path, so the paths do not decide this.
+        if (!with_content_) save.drop_contents();
+        bytes_ += memory_of(save);
+        // Otherwise read() sets the time, because the clock of another node can be wrong.
+        arrivals_.push_back(
+            {is_behind_ ? save.stamp.time : 0, continuation_seconds(save.after, save.after_facts)});
+        saves_.push_back(std::move(save));
     }
     read_ = reached.sequence;
     reached_ = reached;
     now_ = reached.time;
+}
+
+bool EditFollower::selects(const std::string& path) const {
+    return std::ranges::any_of(paths_,
+                               [&](const std::string& one) { return is_within(path, one); });
 }
 
 /// Counts the due records after `from` and up to `to` as lost.
@@ -195,9 +208,10 @@ std::vector<EndedEdit> EditFollower::take(std::size_t most, Release release) {
         previous = record;
         taken_ = std::max(taken_, record);
         EndedEdit one{make_edit(saves_, group), {}};
+        select_files(one.edit, [this](const std::string& path) { return selects(path); });
         for (const std::size_t index : group.saves) {
             is_taken[index] = true;
-            bytes_ -= weight_of(saves_[index]);
+            bytes_ -= memory_of(saves_[index]);
             one.records.push_back(saves_[index].sequence);
         }
         if (!ended.empty() && ended.back().edit.sequence == record) {

@@ -48,9 +48,10 @@ enum class Release : std::uint8_t {
 /// Holds a copy of the tree and a bounded number of saves. Threads: one at a time.
 class EditFollower {
 public:
-    /// Sees only the saves at or below the normalized `paths`.
+    /// Groups all saves, and returns the edits of the files at or below the normalized `paths`.
     EditFollower(std::string directory, IgnoredPaths ignored, FollowPosition start,
-                 std::vector<std::string> paths = {""}, SharedIndex index = {});
+                 std::vector<std::string> paths = {""}, SharedIndex index = {},
+                 bool with_content = false);
 
     /// Reads a bounded part of the history up to the record `current`. `now` is in seconds since 1970.
     /// After an error, the call can be repeated.
@@ -85,6 +86,7 @@ private:
     Status read_journal(Sequence current);
     Status reopen(Sequence current, bool bridge);
     void add(std::vector<Save>& saves, const HistoryPoint& reached);
+    bool selects(const std::string& path) const;
     void skip(Sequence from, Sequence to);
     std::int64_t pause_of(const SaveGroup& group, const LatestSaves& latest) const;
     std::vector<bool> find_open(const std::vector<SaveGroup>& groups, Release release);
@@ -94,6 +96,7 @@ private:
     FollowPosition start_;
     std::vector<std::string> paths_;
     SharedIndex index_;
+    bool with_content_;
     std::optional<Live> live_;
     Sequence read_;         ///< the saves up to this record were taken or are in `saves_`
     Sequence taken_;        ///< the newest record that was taken
@@ -102,9 +105,9 @@ private:
     bool is_behind_ = true;
     bool is_cut_ = false;  ///< the last take() has left ended edits
     std::int64_t idle_seconds_ = 1;
-    std::vector<Save> saves_;
+    std::vector<DigestedSave> saves_;
     std::vector<Arrival> arrivals_;  ///< one for each save
-    std::uint64_t bytes_ = 0;        ///< the weight of the saves
+    std::uint64_t bytes_ = 0;        ///< the memory of the saves
     std::uint64_t lost_ = 0;
 };
 

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "store/model/path_rules.h"
-#include "store/pve/guest_progress.h"
 
 namespace cfsgate::store {
 namespace {
@@ -15,9 +14,11 @@ namespace {
 /// Sums up the saves of one operation by path.
 class FileEdits {
 public:
-    void add(const Save& save) {
+    void add(const DigestedSave& save) {
         const auto [latest, is_new] = latest_.try_emplace(save.path, files_.size());
-        if (is_new || !is_same_content(files_[latest->second].after, save.before)) {
+        if (is_new ||
+            !is_same_content(files_[latest->second].after, files_[latest->second].after_facts,
+                             save.before, save.before_facts)) {
             if (!is_new) interrupted_.insert(save.path);
             latest->second = files_.size();
             const bool has_version = save.kind != SaveKind::Transferred;
@@ -25,17 +26,19 @@ public:
                 {.path = save.path,
                  .before = save.before,
                  .previous = Sequence(save.sequence.value() - 1),
-                 .previous_version = Version(has_version ? save.version.value() - 1 : 0)});
+                 .previous_version = Version(has_version ? save.version.value() - 1 : 0),
+                 .before_facts = save.before_facts});
         }
         FileEdit& file = files_[latest->second];
         file.after = save.after;
+        file.after_facts = save.after_facts;
         file.sequence = save.sequence;
         file.version = save.version;
         file.time = save.stamp.time;
         if (file.saves == 0 || save.kind != SaveKind::Partial) file.saves += 1;
         file.is_in_place = file.is_in_place && save.hints.writer_pid == 0;
-        const std::string_view lock = guest_lock_in(save.path, save.after);
-        if (!lock.empty() && lock != guest_lock_in(save.path, save.before)) file.guest_lock = lock;
+        const std::string_view lock = save.after_facts.lock;
+        if (!lock.empty() && lock != save.before_facts.lock) file.guest_lock = lock;
         if (!save.after) {
             file.moved_to = save.other_path;
         } else if (!save.other_path.empty()) {
@@ -51,14 +54,15 @@ public:
         for (FileEdit& file : files_) join_move(file);
         std::erase_if(files_, [this](const FileEdit& file) {
             return file.moved_from.empty() &&
-                   (is_same_content(file.before, file.after) || only_locks(file));
+                   (is_same_content(file.before, file.before_facts, file.after, file.after_facts) ||
+                    only_locks(file));
         });
         std::ranges::stable_sort(files_, {}, &FileEdit::sequence);
         return std::move(files_);
     }
 
 private:
-    void note_arrival(FileEdit& file, const Save& save) {
+    void note_arrival(FileEdit& file, const DigestedSave& save) {
         file.moved_from = save.other_path;
         if (classify_path(save.other_path) == PathClass::Credentials) file.was_credential = true;
         const auto source = latest_.find(save.other_path);
@@ -76,6 +80,7 @@ private:
         FileEdit& source = files_[found->second];
         if (source.after || !source.before) return target.moved_from.clear();
         target.before = std::exchange(source.before, std::nullopt);
+        target.before_facts = source.before_facts;
         target.previous = source.previous;
         target.previous_version = source.previous_version;
         target.saves += source.saves - 1;
@@ -87,8 +92,7 @@ private:
     bool only_locks(const FileEdit& file) const {
         return interrupted_.contains(file.path) && parse_guest_path(file.path) && file.before &&
                file.after && !file.before->purged && !file.after->purged &&
-               pve::without_guest_lock(file.before->text()) ==
-                   pve::without_guest_lock(file.after->text());
+               file.before_facts.digest_without_lock == file.after_facts.digest_without_lock;
     }
 
     std::vector<FileEdit> files_;
@@ -114,7 +118,7 @@ EditKind FileEdit::kind() const {
     return before ? EditKind::Modify : EditKind::Create;
 }
 
-Edit make_edit(const std::vector<Save>& saves, const SaveGroup& group) {
+Edit make_edit(const std::vector<DigestedSave>& saves, const SaveGroup& group) {
     const Save& last = saves[group.saves.back()];
     const Save* author = &saves[group.saves.front()];
     Edit edit{.files = {},
@@ -126,7 +130,7 @@ Edit make_edit(const std::vector<Save>& saves, const SaveGroup& group) {
     FileEdits files;
     Sequence record;
     for (const std::size_t index : group.saves) {
-        const Save& save = saves[index];
+        const DigestedSave& save = saves[index];
         files.add(save);
         if (std::exchange(record, save.sequence) != save.sequence) ++edit.records;
         // The process that starts a task reserves the guest first, but only the task has the user.
@@ -144,6 +148,23 @@ Edit make_edit(const std::vector<Save>& saves, const SaveGroup& group) {
     edit.node = author->stamp.node;
     edit.origin = author->origin;
     return edit;
+}
+
+void select_files(Edit& edit, const std::function<bool(const std::string& path)>& selects) {
+    std::set<std::string> others;
+    for (FileEdit& file : edit.files) {
+        if (selects(file.path)) continue;
+        if (file.moved_from.empty() || !selects(file.moved_from)) {
+            others.insert(file.path);
+            continue;
+        }
+        // The file has left the selection, so only its departure is listed.
+        file.moved_to = std::exchange(file.path, std::exchange(file.moved_from, {}));
+        file.after.reset();
+        file.after_facts = {};
+    }
+    std::erase_if(edit.files, [&](const FileEdit& file) { return others.contains(file.path); });
+    edit.other_paths.assign(others.begin(), others.end());
 }
 
 }  // namespace cfsgate::store

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -32,16 +33,18 @@ struct FileEdit {
     std::string guest_lock = {};  ///< that the edit set, even if it removed it again
     bool is_in_place = true;      ///< no save used a temporary file, as Proxmox VE does
     bool was_credential = false;  ///< a credential was renamed to this path, even over another file
+    ContentFacts before_facts = {};
+    ContentFacts after_facts = {};
 
     EditKind kind() const;
     const std::string& earlier_path() const { return moved_from.empty() ? path : moved_from; }
-    bool leaves_guest_locked() const { return !guest_lock_in(path, after).empty(); }
+    bool leaves_guest_locked() const { return !after_facts.lock.empty(); }
 };
 
 struct Edit {
     /// By their last save. A path occurs twice if another edit changed it in between.
     std::vector<FileEdit> files;
-    /// Of the last save.
+    /// Of the last save. In a listing, `sequence` is that of the last save that the query selects.
     Sequence sequence = {};
     Version version = {};
     std::uint32_t time = 0;
@@ -54,12 +57,16 @@ struct Edit {
     /// Only those of its files.
     std::vector<OtherBeginning> other_beginnings = {};
     std::size_t records = 0;  ///< the journal records of its saves, without folded writes
+    std::vector<std::string> other_paths = {};  ///< of the files that select_files() has removed
 
     /// Whether its boundaries come from Proxmox VE's usual sequences instead of a record.
     bool is_inferred() const { return !origin.mark.is_known() && origin.door != Door::Command; }
 };
 
 /// It has no files if the operation changed nothing in the end, like the lock of a backup.
-Edit make_edit(const std::vector<Save>& saves, const SaveGroup& group);
+Edit make_edit(const std::vector<DigestedSave>& saves, const SaveGroup& group);
+
+/// Keeps the files at the selected paths, and only names the others. The edit keeps its number.
+void select_files(Edit& edit, const std::function<bool(const std::string& path)>& selects);
 
 }  // namespace cfsgate::store

@@ -114,20 +114,20 @@ bool is_next_write(const Save& previous, const Save& save) {
            seconds_between(previous, save) <= kNextCallSeconds;
 }
 
-pve::GuestLines guest_lines(const std::optional<SavedEntry>& entry) {
-    return pve::split_pending(entry ? entry->text() : "");
+bool keeps_content(const DigestedSave& save) {
+    return is_same_content(save.before, save.before_facts, save.after, save.after_facts);
 }
 
 class SaveGrouper {
 public:
-    explicit SaveGrouper(const std::vector<Save>& saves)
+    explicit SaveGrouper(const std::vector<DigestedSave>& saves)
         : saves_(saves), leader_(saves.size()), earliest_(saves.size()) {
         std::iota(leader_.begin(), leader_.end(), 0);
     }
 
     std::vector<SaveGroup> run() {
         for (at_ = 0; at_ < saves_.size(); ++at_) {
-            const Save& save = saves_[at_];
+            const DigestedSave& save = saves_[at_];
             earliest_[at_] = std::int64_t{save.stamp.time} - kLockLeaseSeconds;
             const auto other_half = latest_at(save.other_path);
             if (other_half && saves_[*other_half].sequence == save.sequence) join(*other_half);
@@ -157,7 +157,7 @@ private:
         std::string_view why;
     };
 
-    void place(const Save& save) {
+    void place(const DigestedSave& save) {
         follow_mark(save);
         follow_file(save);
         follow_guest_lock(save);
@@ -168,7 +168,7 @@ private:
         follow_passing_state(save);
     }
 
-    void follow_mark(const Save& save) {
+    void follow_mark(const DigestedSave& save) {
         if (!is_marked(save)) return;
         const OperationMark& mark = save.origin.mark;
         join(operations_.try_emplace({save.stamp.node, mark.operation}, at_).first->second);
@@ -177,14 +177,13 @@ private:
 
     // --- One file ---
 
-    void follow_file(const Save& save) {
+    void follow_file(const DigestedSave& save) {
         if (is_blank(save.before)) {
             reach_back_to(
                 std::max<std::int64_t>(save.before->mtime, save.stamp.time - kSlowWriterSeconds));
         }
         const bool is_guest = parse_guest_path(save.path).has_value();
-        if (is_guest && !guest_lines(save.before).pending.empty())
-            reach_back_to(save.stamp.time - kPendingSeconds);
+        if (save.before_facts.pending_lines > 0) reach_back_to(save.stamp.time - kPendingSeconds);
         const auto index = latest_at(save.path);
         const bool is_continued = index && saves_[*index].kind != SaveKind::Transferred &&
                                   (continues_write(saves_[*index], save) ||
@@ -217,7 +216,7 @@ private:
         if (!is_own || !is_in_place(save)) created_.erase(created);
     }
 
-    bool continues_write(const Save& previous, const Save& save) {
+    bool continues_write(const DigestedSave& previous, const DigestedSave& save) {
         if (!may_be_one_writer(previous, save) || !save.after) return false;
         const std::int64_t seconds = seconds_between(previous, save);
         // Over NFS, a rename deletes its open target first. Its source is older than that deletion.
@@ -243,20 +242,18 @@ private:
 
     /// Proxmox VE saves a guest once for each option, under [PENDING]. It then applies what it can, and
     /// ends with one more save, even if that changes nothing.
-    bool continues_pending(const Save& previous, const Save& save) {
-        if (!is_same_saver(previous, save) || is_same_content(previous.before, previous.after) ||
+    bool continues_pending(const DigestedSave& previous, const DigestedSave& save) {
+        if (!is_same_saver(previous, save) || keeps_content(previous) ||
             are_two_requests(previous.origin.mark, save.origin.mark) || is_joined_with(previous)) {
             return false;
         }
-        const pve::GuestLines before = guest_lines(previous.before);
-        const pve::GuestLines between = guest_lines(previous.after);
-        const pve::GuestLines after = guest_lines(save.after);
+        const std::uint32_t between = previous.after_facts.pending_lines;
         const std::int64_t seconds = seconds_between(previous, save);
         // An option can bring a line of its own, such as the unused disk that it replaces.
         const bool was_unfinished =
-            before.pending != between.pending &&
-            (before.others == between.others || between.pending.size() > before.pending.size() ||
-             after.pending.size() < between.pending.size());
+            previous.changes_pending &&
+            (previous.changes_only_pending || between > previous.before_facts.pending_lines ||
+             save.after_facts.pending_lines < between);
         if (was_unfinished && seconds <= kPendingSeconds) {
             if (seconds > kNextStepSeconds && !is_marked(save))
                 doubt(previous, "had unfinished pending changes for more than 30 s");
@@ -269,8 +266,8 @@ private:
     }
 
     /// The other beginning is the last state that was not a passing one.
-    void follow_passing_state(const Save& save) {
-        if (is_same_content(save.before, save.after)) return;
+    void follow_passing_state(const DigestedSave& save) {
+        if (keeps_content(save)) return;
         const auto [found, is_first] = runs_.try_emplace(save.path, Run{at_, at_});
         Run& run = found->second;
         const std::string_view why =
@@ -284,9 +281,10 @@ private:
     }
 
     /// A key and its certificate are replaced one after the other, without a lock.
-    void follow_partner(const Save& save) {
+    void follow_partner(const DigestedSave& save) {
+        if (!is_replacement(save) || parse_guest_path(save.path)) return;
         const auto partner = partner_of(save.path);
-        if (!partner || !is_replacement(save)) return;
+        if (!partner) return;
         const auto first = unpaired_.extract(*partner);
         if (first && is_same_saver(saves_[first.mapped()], save) &&
             seconds_between(saves_[first.mapped()], save) <= kNextStepSeconds) {
@@ -297,11 +295,11 @@ private:
 
     // --- Locks ---
 
-    void follow_guest_lock(const Save& save) {
+    void follow_guest_lock(const DigestedSave& save) {
         const auto vmid = guest_of(save.path);
         if (!vmid) return;
-        const std::string_view held = guest_lock_in(save.path, save.before);
-        const std::string_view left = guest_lock_in(save.path, save.after);
+        const std::string_view held = save.before_facts.lock;
+        const std::string_view left = save.after_facts.lock;
         const auto setter = guest_locks_.find(*vmid);
         if (setter != guest_locks_.end()) {
             if (finishes(saves_[setter->second], save)) join(setter->second);
@@ -314,16 +312,16 @@ private:
     }
 
     /// Whether `save` is part of the operation for which `setter` has locked a guest.
-    static bool finishes(const Save& setter, const Save& save) {
-        const std::string_view lock = guest_lock_in(setter.path, setter.after);
+    static bool finishes(const DigestedSave& setter, const DigestedSave& save) {
+        const std::string_view lock = setter.after_facts.lock;
         // A search reads back a day only for a save that shows the lock or has no mark.
-        const bool is_sought = !is_marked(save) || !guest_lock_in(save.path, save.before).empty();
+        const bool is_sought = !is_marked(save) || !save.before_facts.lock.empty();
         if (seconds_between(setter, save) > (is_sought ? kEditSecondsMax : kLockLeaseSeconds))
             return false;
         const bool is_guest = parse_guest_path(save.path).has_value();
         // `qm unlock` on the target node ends a migration.
         if (lock == pve::kMigrateLock && is_guest && is_replacement(save) &&
-            guest_lock_in(save.path, save.after).empty()) {
+            save.after_facts.lock.empty()) {
             return true;
         }
         if (setter.stamp.node != save.stamp.node) return false;
@@ -342,7 +340,7 @@ private:
 
     /// Only tasks and commands remove a guest's lock or keep it themselves, so all saves with their PID
     /// are one operation.
-    void follow_inferred_task(const Save& save) {
+    void follow_inferred_task(const DigestedSave& save) {
         if (is_marked(save) || save.hints.writer_pid == 0) return;
         const Writer writer{save.stamp.node, save.hints.writer_pid};
         const auto task = tasks_.find(writer);
@@ -352,19 +350,19 @@ private:
              seconds_between(saves_[task->second.save], save) <= kNextStepSeconds)) {
             join(std::exchange(task->second.save, at_));
         }
-        const std::string_view held = guest_lock_in(save.path, save.before);
-        const std::string_view left = guest_lock_in(save.path, save.after);
+        const std::string_view held = save.before_facts.lock;
+        const std::string_view left = save.after_facts.lock;
         if (held != left && !pve::is_handed_over(left)) tasks_[writer] = {at_, at_, !left.empty()};
     }
 
     /// A save under its file's lock ends what the same writer has done since it took the lock.
-    void follow_file_lock(const Save& save) {
+    void follow_file_lock(const DigestedSave& save) {
         if (save.hints.locked_at == Version() || save.origin.mark.extent == MarkExtent::Operation)
             return;
         std::size_t index = at_;
         while (index > 0 && saves_[index - 1].version > save.hints.locked_at &&
                saves_[index - 1].kind != SaveKind::Transferred) {
-            const Save& earlier = saves_[--index];
+            const DigestedSave& earlier = saves_[--index];
             const bool is_identified =
                 (is_marked(earlier) && is_marked(save)) || earlier.hints.writer_pid != 0;
             if (!may_be_one_writer(earlier, save) ||
@@ -379,11 +377,11 @@ private:
     }
 
     /// A program deletes the contents of a directory directly before the directory.
-    void follow_deleted_contents(const Save& save) {
+    void follow_deleted_contents(const DigestedSave& save) {
         if (!is_deletion(save) || !save.before || !save.before->is_directory()) return;
         std::size_t index = at_;
         for (; index > 0; --index) {
-            const Save& earlier = saves_[index - 1];
+            const DigestedSave& earlier = saves_[index - 1];
             if (!is_deletion(earlier) || earlier.kind == SaveKind::Transferred ||
                 !is_within(earlier.path, save.path) || !may_be_one_writer(earlier, save) ||
                 seconds_between(earlier, saves_[index]) > kNextStepSeconds) {
@@ -399,7 +397,7 @@ private:
         const auto found = latest_.find(path);
         return found == latest_.end() ? std::nullopt : std::optional(found->second);
     }
-    std::size_t index_of(const Save& save) const {
+    std::size_t index_of(const DigestedSave& save) const {
         return static_cast<std::size_t>(&save - saves_.data());
     }
     /// The last save of the group.
@@ -407,11 +405,11 @@ private:
         while (leader_[index] != index) index = leader_[index] = leader_[leader_[index]];
         return index;
     }
-    bool is_joined_with(const Save& save) { return leader_of(index_of(save)) == at_; }
+    bool is_joined_with(const DigestedSave& save) { return leader_of(index_of(save)) == at_; }
     void join(std::size_t index) { leader_[leader_of(index)] = at_; }
     void reach_back_to(std::int64_t time) { earliest_[at_] = std::min(earliest_[at_], time); }
     /// The save that is being placed may also have begun an edit of its own.
-    void doubt(const Save& previous, std::string_view why) {
+    void doubt(const DigestedSave& previous, std::string_view why) {
         doubts_.push_back({at_, {previous.path, previous.version, true, why}});
     }
 
@@ -419,7 +417,7 @@ private:
     /// after that move, because a return to the one before would delete that file.
     OtherBeginning beginning_of(const SaveGroup& group, const std::string& path,
                                 std::string_view why) const {
-        const Save& first = saves_[*std::ranges::find(
+        const DigestedSave& first = saves_[*std::ranges::find(
             group.saves, path, [this](std::size_t one) { return saves_[one].path; })];
         // An inode's number is the version that created it.
         if (!first.before && first.after && first.hints.writer_pid == 0 &&
@@ -430,33 +428,35 @@ private:
     }
 
     std::vector<SaveGroup> collect() {
-        std::map<std::size_t, SaveGroup> groups;
+        std::vector<std::size_t> numbers(saves_.size());  // of the groups, by their leaders
+        std::size_t count = 0;
         for (std::size_t index = 0; index < saves_.size(); ++index) {
-            SaveGroup& group =
-                groups.try_emplace(leader_of(index), SaveGroup{{}, INT64_MAX}).first->second;
+            if (leader_of(index) == index) numbers[index] = count++;
+        }
+        std::vector<SaveGroup> groups(count, SaveGroup{{}, INT64_MAX});
+        for (std::size_t index = 0; index < saves_.size(); ++index) {
+            SaveGroup& group = groups[numbers[leader_of(index)]];
             group.saves.push_back(index);
             group.earliest = std::min(group.earliest, earliest_[index]);
-            const Save& save = saves_[index];
+            const DigestedSave& save = saves_[index];
             if (is_marked(save) || save.kind == SaveKind::Transferred) continue;
             group.earliest_inferred =
                 std::min(group.earliest_inferred, save.stamp.time - kEditSecondsMax);
         }
         for (const auto& [index, other] : doubts_)
-            groups.at(leader_of(index)).other_beginnings.push_back(other);
+            groups[numbers[leader_of(index)]].other_beginnings.push_back(other);
         for (const auto& [earlier, later, why] : possible_joins_) {
             if (leader_of(earlier) == leader_of(later)) continue;
-            const SaveGroup& other = groups.at(leader_of(earlier));
-            SaveGroup& group = groups.at(leader_of(later));
+            const SaveGroup& other = groups[numbers[leader_of(earlier)]];
+            SaveGroup& group = groups[numbers[leader_of(later)]];
             group.other_beginnings.push_back(beginning_of(other, saves_[earlier].path, why));
             group.earliest_other = std::min(group.earliest_other, other.earliest);
+            group.other_groups.push_back(numbers[leader_of(earlier)]);
         }
-        std::vector<SaveGroup> ordered;
-        ordered.reserve(groups.size());
-        for (auto& entry : groups) ordered.push_back(std::move(entry.second));
-        return ordered;
+        return groups;
     }
 
-    const std::vector<Save>& saves_;
+    const std::vector<DigestedSave>& saves_;
     std::size_t at_ = 0;               ///< the save that is being placed
     std::vector<std::size_t> leader_;  ///< a later save of the same group, or the save itself
     std::vector<std::int64_t> earliest_;
@@ -476,11 +476,12 @@ private:
 
 }  // namespace
 
-std::vector<SaveGroup> group_saves(const std::vector<Save>& saves) {
+std::vector<SaveGroup> group_saves(const std::vector<DigestedSave>& saves) {
     return SaveGrouper(saves).run();
 }
 
 void fold_writes(std::vector<Save>& saves) {
+    if (std::ranges::count(saves, SaveKind::Partial, &Save::kind) < 2) return;
     std::vector<bool> is_folded(saves.size());
     // For each path, the last save that stays and the one after it.
     std::unordered_map<std::string, std::pair<std::size_t, std::size_t>> latest;
@@ -503,24 +504,10 @@ void fold_writes(std::vector<Save>& saves) {
     saves = std::move(rest);
 }
 
-std::string_view guest_lock_in(const std::string& path, const std::optional<SavedEntry>& entry) {
-    return entry && parse_guest_path(path) ? pve::guest_lock(entry->text()) : "";
-}
-
-bool is_same_content(const std::optional<SavedEntry>& one, const std::optional<SavedEntry>& other) {
-    if (!one || !other) return !one && !other;
-    if (one->type != other->type) return false;
-    if (one->purged || other->purged)
-        return one->inode == other->inode && one->version == other->version;
-    return one->text() == other->text();
-}
-
-std::uint32_t continuation_seconds(const std::string& path,
-                                   const std::optional<SavedEntry>& entry) {
-    const std::string_view lock = guest_lock_in(path, entry);
-    if (!lock.empty() && lock != pve::kSuspendedLock) return kEditSecondsMax;
-    const bool is_pending = parse_guest_path(path) && !guest_lines(entry).pending.empty();
-    return is_pending || is_blank(entry) ? kNextStepSeconds : 1;
+std::uint32_t continuation_seconds(const std::optional<SavedEntry>& entry,
+                                   const ContentFacts& facts) {
+    if (!facts.lock.empty() && facts.lock != pve::kSuspendedLock) return kEditSecondsMax;
+    return facts.pending_lines > 0 || is_blank(entry) ? kNextStepSeconds : 1;
 }
 
 }  // namespace cfsgate::store

@@ -6,7 +6,7 @@
 // without a mark (from pmxcfs, NFS or an earlier release) is placed by the sequences that Proxmox VE
 // and the editors are recorded to write. Where those allow two readings, the group names the other
 // one, and `undo` asks. So it does if the state before a group may have been a passing one.
-// docs/internals/history.md lists the rules.
+// docs/internals/history.md lists the rules. related_saves.h must know which saves they can join.
 #pragma once
 
 #include <cstddef>
@@ -15,7 +15,7 @@
 #include <string_view>
 #include <vector>
 
-#include "store/history/saves/save.h"
+#include "store/history/saves/digested_save.h"
 
 namespace cfsgate::store {
 
@@ -36,23 +36,20 @@ struct SaveGroup {
     std::int64_t earliest_other = INT64_MAX;
     /// The same for its saves without a mark, which need not show that an operation was in progress.
     std::int64_t earliest_inferred = INT64_MAX;
+    std::vector<std::size_t> other_groups = {};  ///< the indexes of those earlier groups
 };
 
-/// `saves` are oldest first, with content and without jumps. Each is in one group. The groups are
+/// `saves` are oldest first, and without jumps. Each is in one group. The groups are
 /// ordered by their last save.
-std::vector<SaveGroup> group_saves(const std::vector<Save>& saves);
+std::vector<SaveGroup> group_saves(const std::vector<DigestedSave>& saves);
 
 /// Removes the writes in the middle of each run that group_saves() is certain to join. The groups keep
 /// their first and last states, and no longer need memory for each write.
 void fold_writes(std::vector<Save>& saves);
 
-/// For how many seconds after the save that left `entry` at `path` the next one is likely to follow,
+/// For how many seconds after the save that left `entry` the next one is likely to follow,
 /// if the operation has not ended.
-std::uint32_t continuation_seconds(const std::string& path, const std::optional<SavedEntry>& entry);
-
-/// Empty unless `entry` is the configuration of a locked guest.
-std::string_view guest_lock_in(const std::string& path, const std::optional<SavedEntry>& entry);
-/// False if either content is purged, unless both are the same version of a file.
-bool is_same_content(const std::optional<SavedEntry>& one, const std::optional<SavedEntry>& other);
+std::uint32_t continuation_seconds(const std::optional<SavedEntry>& entry,
+                                   const ContentFacts& facts);
 
 }  // namespace cfsgate::store

@@ -43,8 +43,9 @@ HistoryPoint take_point(ByteReader& in) {
             in.take<std::uint32_t>()};
 }
 
-std::vector<std::string> take_texts(ByteReader& in) {
-    std::vector<std::string> texts;
+template <class Text = std::string_view>
+std::vector<Text> take_texts(ByteReader& in) {
+    std::vector<Text> texts;
     for (auto left = in.take<std::uint32_t>(); left > 0 && !in.failed(); --left) {
         texts.emplace_back(in.take_bytes(in.take<std::uint32_t>()));
     }
@@ -174,45 +175,82 @@ Result<std::string> compress_frame(std::string_view bytes) {
     return frame;
 }
 
-/// A record whose texts and contents are not resolved yet.
-struct StoredSave {
+/// An entry of a record. Most records are skipped, so its fields are decoded only on demand.
+struct StoredSide {
+    static constexpr std::size_t kFieldBytes = 36;
+    std::uint8_t kind = kEntryAbsent;
+    std::string_view fields = {};
+
+    static StoredSide take(ByteReader& in) {
+        const auto taken = in.take<std::uint8_t>();
+        return {taken, in.take_bytes(taken == kEntryAbsent ? 0 : kFieldBytes)};
+    }
+
+    std::optional<SavedEntry> decode(ContentPlace& place) const {
+        if (kind == kEntryAbsent) return {};
+        ByteReader in(fields);
+        SavedEntry entry{InodeNumber(in.take<std::uint64_t>()),
+                         Version(in.take<std::uint64_t>()),
+                         NodeId(in.take<std::uint32_t>()),
+                         in.take<std::uint32_t>(),
+                         in.take<std::uint32_t>(),
+                         kind == kEntryDirectory ? EntryType::Directory : EntryType::File,
+                         kind == kEntryPurged};
+        place = {in.take<std::uint32_t>(), in.take<std::uint32_t>()};
+        return entry;
+    }
+};
+
+/// A record whose texts are not resolved yet.
+struct SaveRecord {
     std::uint32_t path = 0;
     std::uint32_t other_path = 0;
     std::uint32_t origin = 0;
+    SaveKind kind = SaveKind::Whole;
+    NodeId node = {};
+    HistoryPoint point = {};
+    HistoryPoint from = {};
+    StoredSide before = {};
+    StoredSide after = {};
+
+    bool is_valid(std::size_t paths, std::size_t origins) const {
+        return kind <= SaveKind::Jump && std::max(before.kind, after.kind) <= kEntryPurged &&
+               std::max(path, other_path) < paths && origin < origins;
+    }
+};
+
+SaveRecord take_save_record(ByteReader& in) {
+    SaveRecord record{
+        in.take<std::uint32_t>(),         in.take<std::uint32_t>(),
+        in.take<std::uint32_t>(),         static_cast<SaveKind>(in.take<std::uint8_t>()),
+        NodeId(in.take<std::uint32_t>()), take_point(in)};
+    if (record.kind == SaveKind::Jump) record.from = take_point(in);
+    record.before = StoredSide::take(in);
+    record.after = StoredSide::take(in);
+    return record;
+}
+
+std::optional<std::uint64_t> marked_operation(const Origin& origin) {
+    return origin.mark.is_known() ? std::optional(origin.mark.operation) : std::nullopt;
+}
+
+/// A save whose contents are not resolved yet.
+struct StoredSave {
     Save save = {};
     ContentPlace before = {};
     ContentPlace after = {};
-    bool is_valid = true;
 };
 
-std::optional<SavedEntry> take_side(ByteReader& in, ContentPlace& place, bool& is_valid) {
-    const auto kind = in.take<std::uint8_t>();
-    if (kind == kEntryAbsent) return {};
-    is_valid = is_valid && kind <= kEntryPurged;
-    SavedEntry entry{InodeNumber(in.take<std::uint64_t>()),
-                     Version(in.take<std::uint64_t>()),
-                     NodeId(in.take<std::uint32_t>()),
-                     in.take<std::uint32_t>(),
-                     in.take<std::uint32_t>(),
-                     kind == kEntryDirectory ? EntryType::Directory : EntryType::File,
-                     kind == kEntryPurged};
-    place = {in.take<std::uint32_t>(), in.take<std::uint32_t>()};
-    return entry;
-}
-
-StoredSave take_save(ByteReader& in) {
-    StoredSave stored{in.take<std::uint32_t>(), in.take<std::uint32_t>(), in.take<std::uint32_t>()};
-    Save& save = stored.save;
-    save.kind = static_cast<SaveKind>(in.take<std::uint8_t>());
-    save.stamp.node = NodeId(in.take<std::uint32_t>());
-    const HistoryPoint point = take_point(in);
-    save.sequence = point.sequence;
-    save.version = point.version;
-    save.stamp.time = point.time;
-    if (save.kind == SaveKind::Jump) save.from = take_point(in);
-    save.before = take_side(in, stored.before, stored.is_valid);
-    save.after = take_side(in, stored.after, stored.is_valid);
-    stored.is_valid = stored.is_valid && save.kind <= SaveKind::Jump && !in.failed();
+StoredSave resolve_save(const SaveRecord& record, const std::vector<std::string_view>& paths) {
+    StoredSave stored{{.kind = record.kind,
+                       .sequence = record.point.sequence,
+                       .version = record.point.version,
+                       .stamp = {record.node, record.point.time},
+                       .path = std::string(paths[record.path]),
+                       .other_path = std::string(paths[record.other_path]),
+                       .from = record.from}};
+    stored.save.before = record.before.decode(stored.before);
+    stored.save.after = record.after.decode(stored.after);
     return stored;
 }
 
@@ -235,6 +273,13 @@ WantedContents wanted_contents(std::vector<StoredSave>& saves) {
 }
 
 }  // namespace
+
+bool SaveFilter::accepts(const Save& one) const {
+    const bool is_selected = !path || path(one.path) ||
+                             (linked && linked({one.kind, one.stamp.node, one.version, !one.after,
+                                                marked_operation(one.origin), one.hints}));
+    return is_selected && (!save || save(one));
+}
 
 Result<std::string> encode_saves(const SavesHeader& header, const IgnoredPaths& ignored,
                                  const std::vector<Save>& saves) {
@@ -302,7 +347,7 @@ std::uint64_t SavesFile::uncompressed_bytes() const {
 Result<IgnoredPaths> SavesFile::ignored() const {
     const std::string texts = CFSGATE_TRY(frame(kTextFrame));
     ByteReader in(texts);
-    IgnoredPaths paths{take_texts(in)};
+    IgnoredPaths paths{take_texts<std::string>(in)};
     if (in.failed()) return corrupt("bad list of patterns");
     return paths;
 }
@@ -311,32 +356,38 @@ Result<std::vector<Save>> SavesFile::read(const SaveFilter& filter) const {
     const std::string texts = CFSGATE_TRY(frame(kTextFrame));
     ByteReader lists(texts);
     take_texts(lists);
-    const std::vector<std::string> paths = take_texts(lists);
-    const std::vector<std::string> origins = take_texts(lists);
+    const std::vector<std::string_view> paths = take_texts(lists);
+    const std::vector<std::string_view> origins = take_texts(lists);
     if (!lists.finish("")) return corrupt("bad list of paths");
     std::vector<bool> selected;
     selected.reserve(paths.size());
-    for (const std::string& path : paths) selected.push_back(!filter.path || filter.path(path));
-    if (filter.path && std::find(selected.begin(), selected.end(), true) == selected.end()) {
+    for (std::string buffer; const std::string_view path : paths)
+        selected.push_back(!filter.path || filter.path(buffer.assign(path)));
+    if (filter.path && !filter.linked &&
+        std::find(selected.begin(), selected.end(), true) == selected.end()) {
         return std::vector<Save>();
     }
 
     const std::string records = CFSGATE_TRY(frame(kRecordFrame));
     std::vector<StoredSave> found;
     for (ByteReader in(records); in.remaining() > 0;) {
-        StoredSave stored = take_save(in);
-        if (!stored.is_valid || std::max(stored.path, stored.other_path) >= paths.size() ||
-            stored.origin >= origins.size()) {
+        const SaveRecord record = take_save_record(in);
+        if (in.failed() || !record.is_valid(paths.size(), origins.size()))
             return corrupt("bad record");
-        }
-        if (!selected[stored.path]) continue;
-        stored.save.path = paths[stored.path];
-        stored.save.other_path = paths[stored.other_path];
-        if (filter.save && !filter.save(stored.save)) continue;
-        const auto note = decode_change_note(origins[stored.origin]);
+        if (!selected[record.path] && !filter.linked) continue;
+        auto note = decode_change_note(origins[record.origin]);
         if (!note) return corrupt("bad author");
-        stored.save.origin = note->origin;
-        stored.save.hints = decode_hints(note->reply);
+        const SaveLinks links{record.kind,
+                              record.node,
+                              record.point.version,
+                              record.after.kind == kEntryAbsent,
+                              marked_operation(note->origin),
+                              decode_hints(note->reply)};
+        if (!selected[record.path] && !filter.linked(links)) continue;
+        StoredSave stored = resolve_save(record, paths);
+        if (filter.save && !filter.save(stored.save)) continue;
+        stored.save.origin = std::move(note->origin);
+        stored.save.hints = links.hints;
         found.push_back(std::move(stored));
     }
 

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,6 +30,16 @@ struct SavesHeader {
 Result<std::string> encode_saves(const SavesHeader& header, const IgnoredPaths& ignored,
                                  const std::vector<Save>& saves);
 
+/// What can relate a save to those of other paths. It is far cheaper to decode than the save.
+struct SaveLinks {
+    SaveKind kind = SaveKind::Whole;
+    NodeId node = {};
+    Version version = {};
+    bool removes = false;                         ///< its path has no entry afterwards
+    std::optional<std::uint64_t> operation = {};  ///< of its mark
+    SaveHints hints = {};
+};
+
 /// Selects saves. Contents are compressed in blocks by path, so a narrow selection is cheap.
 struct SaveFilter {
     /// Null accepts all. A Jump has the empty path.
@@ -36,6 +47,10 @@ struct SaveFilter {
     /// Sees each remaining save in order, without content. Null accepts all.
     std::function<bool(const Save& save)> save = {};
     bool with_content = true;
+    /// Admits saves that `path` has rejected. Null admits none.
+    std::function<bool(const SaveLinks& links)> linked = {};
+
+    bool accepts(const Save& one) const;
 };
 
 /// Errors of all methods: Corrupt, NotSupported for a later format, and system errors.

@@ -14,7 +14,7 @@ protected:
     using Lines = std::vector<std::string>;
 
     EditFollower follower_at(const FollowPosition& position) const {
-        return {directory.path(), {}, position};
+        return {directory.path(), {}, position, {""}, {}, true};
     }
     /// What it returns once `seconds` have passed.
     Lines follow(EditFollower& follower, std::uint32_t seconds) {

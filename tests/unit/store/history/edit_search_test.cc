@@ -3,9 +3,12 @@
 #include "store/history/saves/edit_search.h"
 
 #include <algorithm>
+#include <iterator>
 #include <ranges>
 
 #include "store/history/saves/condense.h"
+#include "store/model/path_rules.h"
+#include "tests/support/bytes_read.h"
 #include "tests/support/prng.h"
 #include "tests/support/wait_for.h"
 #include "tests/unit/store/history/saves_fixture.h"
@@ -20,7 +23,7 @@ std::string summary_of(const Edit& edit) {
     const auto side = [](const std::optional<SavedEntry>& entry) {
         return entry ? std::to_string(std::hash<std::string_view>()(entry->text())) : "-";
     };
-    std::string text = "#" + std::to_string(edit.sequence.value()) + " since " +
+    std::string text = "edit " + std::to_string(edit.version.value()) + " since " +
                        std::to_string(edit.first_time) + (edit.is_partial ? " partial" : "");
     for (const FileEdit& file : edit.files) {
         text += "; " + file.moved_from + ">" + file.path + " after #" +
@@ -29,6 +32,7 @@ std::string summary_of(const Edit& edit) {
     }
     for (const OtherBeginning& other : edit.other_beginnings)
         text += "; or " + other.path + "@" + std::to_string(other.version.value());
+    for (const std::string& other : edit.other_paths) text += "; also " + other;
     return text;
 }
 
@@ -38,10 +42,10 @@ protected:
 
     /// Newest first. It uses no snapshot, no saves file and no slices.
     std::vector<Edit> derive_all() const {
-        std::vector<Save> saves;
+        std::vector<DigestedSave> saves;
         SaveTracker tracker = test::take(SaveTracker::open(history().source(), Sequence(), {}));
         test::take(tracker.advance(last(), [&](std::vector<Save>& more) {
-            saves.insert(saves.end(), more.begin(), more.end());
+            std::ranges::move(digest_saves(more), std::back_inserter(saves));
             return Status();
         }));
         const std::vector<SaveGroup> groups = group_saves(saves);
@@ -62,6 +66,76 @@ protected:
             more = page.more;
         }
         return found;
+    }
+
+    /// Each page is a new search, as in the console.
+    Summaries sorted_pages(EditQuery query) const {
+        Summaries found;
+        for (bool more = true; more;) {
+            const FoundEdits page = test::take(find_edits(source(), query, 5));
+            for (const Edit& edit : page.edits) {
+                found.push_back(summary_of(edit));
+                query.before = edit.sequence;
+            }
+            more = page.more;
+        }
+        std::ranges::sort(found);
+        return found;
+    }
+
+    static inline const Summaries kLinkedPaths{"d/a",
+                                               "d/b",
+                                               "user.cfg",
+                                               "priv/tfa.cfg",
+                                               "authkey.pub",
+                                               "priv/authkey.key",
+                                               "firewall/100.fw",
+                                               "nodes/n1/lxc/100.conf",
+                                               "nodes/n1/lxc/101.conf",
+                                               "nodes/n1/lxc/102.conf"};
+
+    /// A step that a rule can join with the saves of other files. It may fail.
+    void act_across_files(test::Prng& random) {
+        static const Summaries locks{"", "", "lock: clone\n", "lock: destroyed\n"};
+        static const std::vector<std::uint32_t> pauses{0, 0, 0, 1, 1, 20, 200};
+        directory.now += random.pick(pauses);
+        const std::uint32_t period = directory.now / 300;
+        const std::size_t pid = std::size_t{period} * 3 + random.below(3);
+        Origin origin{.door = Door::Mount};
+        if (pid % 3 == 0)
+            origin.mark = {OperationMark::Extent::Save, pid, pid + random.below(3), period * 300};
+        const auto batch = test::take(store->begin());
+        const auto perform = [&](const Operation& operation) {
+            batch->apply(operation, {NodeId(3), directory.now},
+                         [&](const auto&...) { return encode_change_note({origin}); });
+        };
+        const auto replace = [&](const std::string& path) {
+            const std::string temporary = path + ".tmp." + std::to_string(pid);
+            perform(CreateFile{temporary});
+            perform(WriteFile{temporary, random.pick(locks) + std::to_string(directory.now)});
+            perform(Rename{temporary, path});
+        };
+        const std::string& path = random.pick(kLinkedPaths);
+        switch (random.below(10)) {
+            case 0: perform(Delete{path}); break;
+            case 1: perform(Rename{path, random.pick(kLinkedPaths)}); break;
+            case 2: perform(CreateFile{path}); break;
+            case 3:
+                perform(Delete{"d/a"});
+                if (random.one_in(2)) replace(path);
+                perform(Delete{"d/b"});
+                perform(Delete{"d"});
+                perform(MakeDirectory{"d"});
+                break;
+            case 4:
+                perform(MakeDirectory{"priv/lock/" + lock_of("user.cfg").cluster});
+                random.one_in(2) ? replace(path) : perform(WriteFile{"priv/tfa.cfg", "x"});
+                replace("user.cfg");
+                perform(Delete{"priv/lock/" + lock_of("user.cfg").cluster});
+                break;
+            default: replace(path);
+        }
+        test::take(batch->commit());
     }
 
     /// One step of any writer. Even seeds write enough for several slices.
@@ -108,16 +182,40 @@ TEST_P(EditSearchTest, SnapshotsChangeNoEdit) {
         ASSERT_EQ(search_all(), expected) << "round " << round;
 
         // As an undo does it.
-        SharedReplay replay;
-        const std::string& path = all.front().files.back().path;
-        EXPECT_EQ(summary_of(test::take(find_last_edit(source(), {.path = path}, &replay))),
-                  summary_of(test::take(find_last_edit(source(), {.path = path}))));
-        ASSERT_TRUE(replay.start);
         if (random.one_in(3)) test::take(store->past().write_snapshot());
         for (const Edit& edit : {all.front(), random.pick(all)}) {
-            ASSERT_EQ(summary_of(test::take(find_whole_edit(source(), edit.sequence, "", &replay))),
+            ASSERT_EQ(summary_of(test::take(find_whole_edit(source(), edit.sequence, ""))),
                       summary_of(edit));
         }
+    }
+}
+
+TEST_P(EditSearchTest, ASearchForOneFileFindsWhatGroupingAllSavesFinds) {
+    for (const char* path :
+         {"d", "priv", "priv/lock", "firewall", "nodes", "nodes/n1", "nodes/n1/lxc"})
+        change(MakeDirectory{path});
+    test::Prng random(GetParam());
+    for (int step = 0; step < 120; ++step) {
+        act_across_files(random);
+        if (step % 50 == 49) test::take(store->past().write_snapshot());
+    }
+    const std::vector<Edit> all = derive_all();
+    ASSERT_GT(std::ranges::count_if(all, [](const Edit& one) { return one.files.size() > 1; }), 10);
+    for (const Edit& edit : all) {
+        // Earlier releases listed the edit under the number of this file's last save.
+        const Sequence record = random.pick(edit.files).sequence;
+        ASSERT_EQ(summary_of(test::take(find_whole_edit(source(), record, ""))), summary_of(edit));
+    }
+    std::vector<EditQuery> queries{{.guest = 100}, {.path = "d"}};
+    for (const std::string& path : kLinkedPaths) queries.push_back({.path = path});
+    for (const EditQuery& query : queries) {
+        Summaries expected;
+        for (Edit edit : all) {
+            select_files(edit, [&](const std::string& path) { return query.selects(path); });
+            if (!edit.files.empty()) expected.push_back(summary_of(edit));
+        }
+        std::ranges::sort(expected);
+        EXPECT_EQ(sorted_pages(query), expected) << query.path;
     }
 }
 
@@ -180,6 +278,31 @@ TEST_F(SavesTest, NoRuleJoinsSavesThatASearchNeedNotRead) {
     change(WriteFile{"c", "3", 0, true}, 2 * 3600);
     change(Rename{"c", "d"});
     EXPECT_EQ(edits({}, 1), Summaries{"move d: 3 > 3"});
+}
+
+TEST_F(SavesTest, ASearchForOneFileReadsTheJournalOnceAndNoCondensedContentOfOthers) {
+    constexpr std::size_t kBytes = 300'000;
+    begin_anew(16U << 20U, UINT32_MAX, 256U << 20U);
+    put("small", "old", directory.now);
+    test::Prng random(1);
+    std::string noise(kBytes, '\0');
+    for (int i = 0; i < 8; ++i) {
+        for (char& byte : noise) byte = static_cast<char>(random.next());
+        save("large", noise, 0);
+    }
+    save("large", "x", 0);
+    test::take(store->past().write_snapshot());
+    save("large", noise + noise, 0);
+    put("small", "new", directory.now += 60);
+    SaveSource indexed = source();
+    indexed.files.index = store->journal_index();
+    const std::uint64_t bytes = test::bytes_read_by([&] {
+        const Edit edit = test::take(find_last_edit(indexed, {.path = "small"}));
+        EXPECT_EQ(edit.files.at(0).before.value().text(), "old");
+    });
+    const std::uint64_t one_replay =
+        test::bytes_read_by([&] { test::take(test::take(SaveCursor::open(indexed)).older({})); });
+    EXPECT_LT(bytes, one_replay + kBytes);
 }
 
 class EarlySnapshotTest : public SavesTest {

@@ -37,7 +37,9 @@ protected:
     }
     Edit last_edit(const std::string& path) {
         if (GetParam()) expire_journal();
-        return test::take(find_last_edit(source(), {.path = path}));
+        Edit edit = test::take(find_last_edit(source(), {.path = path}));
+        select_files(edit, [&](const std::string& file) { return is_within(file, path); });
+        return edit;
     }
     std::string before_last_edit(const std::string& path) {
         return std::string(last_edit(path).files.at(0).before.value().text());
@@ -316,7 +318,7 @@ TEST_F(SavesTest, AJournalThatExceedsOneSliceIsListedWhole) {
     EXPECT_EQ(left, 0U);
 }
 
-/// Each write weighs twice the file's size, so together they exceed the 256 MiB that undo holds.
+/// Together, the states before and after these writes have more than 256 MiB.
 class ManyWritesTest : public SavesTest {
 protected:
     Result<Plan> undo_writes_to_a_file_of(std::size_t bytes) {
@@ -335,14 +337,34 @@ TEST_F(ManyWritesTest, ThoseOfOneOpenFileNeedNoMemory) {
     EXPECT_EQ(std::get<WriteFile>(plan.steps.at(0).operation).data, "old");
 }
 
-TEST_F(ManyWritesTest, TheMemoryLimitRefusesEvenAChosenEdit) {
+TEST_F(ManyWritesTest, TheirSizeRefusesNoUndo) {
     // No output buffer ends at this size, so the writes are not known to be one save.
-    const auto plan = undo_writes_to_a_file_of((1U << 20U) - 1);
-    ASSERT_FALSE(plan);
-    EXPECT_NE(plan.error().detail.find("too much was written"), std::string::npos);
+    const Plan plan = test::take(undo_writes_to_a_file_of((1U << 20U) - 1));
+    EXPECT_EQ(std::get<WriteFile>(plan.steps.at(0).operation).data, "old");
     // The writer of a later save without a mark may have locked a guest before those writes.
     save("g", "new", 600);
-    EXPECT_TRUE(test::take(find_whole_edit(source(), last(), "g")).is_partial);
+    EXPECT_FALSE(test::take(find_whole_edit(source(), last(), "g")).is_partial);
+}
+
+TEST_F(SavesTest, AnEditWhoseBeginningWasNotReadIsPartialAndIsNotUndone) {
+    begin_anew(16U << 20U, UINT32_MAX, 256U << 20U);
+    save("f", "old");
+    test::take(store->past().write_snapshot());
+    {
+        // More than a listing holds.
+        const auto batch = test::take(store->begin());
+        for (std::uint32_t i = 0; i < 8200; ++i)
+            ASSERT_TRUE(batch->apply(SetMtime{"f", i}, {NodeId(1), directory.now}).ok);
+        test::take(batch->commit());
+    }
+    save("g", "new", 1);
+    const Edit edit = test::take(find_edits(source(), {}, 1)).edits.at(0);
+    const auto view = test::take(store->read());
+    const auto plan = plan_undo(test::take(list_tree(*view)), edit, {}, {});
+    ASSERT_FALSE(plan);
+    EXPECT_NE(plan.error().detail.find("too much was written"), std::string::npos);
+    // The saves of another file do not count towards a search for this one.
+    EXPECT_FALSE(test::take(find_edits(source(), {.path = "g"}, 1)).edits.at(0).is_partial);
 }
 
 }  // namespace
