@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=sh
 # What this machine allows. Sourced.
 
 # Prints why FUSE mounts or mount namespaces are unavailable, as in an ordinary container. Fails if

@@ -90,7 +90,8 @@ def test_writes_wait_for_the_sync_and_resolve_their_paths_again(ring):
     # A second cp would refuse for as long as the kernel has the name's previous inode cached.
     commands = {"overwritten": "echo n3 >f", "appended": "echo n3 >>f", "deleted": "echo n3 >>f",
                 "moved": "mv f g", "truncated": "truncate -s 1 f", "recreated": "echo n3 >$PWD/g",
-                "edited": "sed -i '$an3' f || sed -i '$an3' f", "copied": "cp f ../g || cat f >../g"}
+                "edited": "sed -i '$an3' f || sed -i '$an3' f",
+                "copied": "cp f ../g || cat f >../g"}
     save(n3, "g", "")
     for name in commands:
         save(n3, f"{name}/f", "old\n")
