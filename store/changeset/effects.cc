@@ -165,6 +165,7 @@ private:
             if (node != change.node) change.new_node = node;
         }
         if (will_be) check_stray(change, !is);
+        if (will_be && !proposal_.is_verbatim) name_lock(change, *will_be);
         if (will_be && (!is || change.kind == GuestChange::Kind::Disks))
             check_missing_storages(vmid, *will_be);
         if (is) {
@@ -177,6 +178,16 @@ private:
             check_missing_references(vmid);
         }
         plan_.guests.push_back(std::move(change));
+    }
+
+    void name_lock(const GuestChange& change, const pve::Guest& guest) {
+        const std::string lock(pve::guest_lock(guest.configuration));
+        if (lock.empty() || lock == pve::kSuspendedLock) return;
+        add_effect(change.vmid, "it comes back locked (" + lock +
+                                    "); check its disks and snapshots, then run on " +
+                                    (change.new_node.empty() ? change.node : change.new_node) +
+                                    (guest.is_container() ? ": pct" : ": qm") + " unlock " +
+                                    guest.id);
     }
 
     void check_missing_storages(std::uint32_t vmid, const pve::Guest& guest) {
@@ -237,16 +248,20 @@ private:
             activity.state == GuestActivity::State::Running && activity.since < rewound->second) {
             return;
         }
-        if (change.kind == GuestChange::Kind::Disks) return refuse("change the disks of");
+        const bool never_had_it = activity.state == GuestActivity::State::Running &&
+                                  activity.since < proposal_.hand_edit_time.value_or(0);
+        // An edit that added or replaced a disk may itself have been a repair.
+        const bool is_repair = never_had_it && pve::has_all_disks_of(*will_be, is);
+        if (change.kind == GuestChange::Kind::Disks && !is_repair)
+            return refuse("change the disks of");
         if (is_locked) return refuse("change");
         std::vector<std::string> hardware = change.settings;
         std::erase_if(hardware, [&](const std::string& key) { return !pve::is_hardware(is, key); });
-        const bool never_had_it = activity.state == GuestActivity::State::Running &&
-                                  activity.since < proposal_.hand_edit_time.value_or(0);
         if (hardware.empty() || never_had_it || running_state(change.vmid).empty()) return;
         refuse("change " + joined(hardware) + " of",
-               " only in its file, which breaks live migration; stop the guest first, or use " +
-                   std::string(is.is_container() ? "pct" : "qm") + " set");
+               " only in its file, which would no longer match the running guest; stop the guest "
+               "first, or on " +
+                   change.node + " " + pve::advice_for_settings(is, *will_be));
     }
 
     void check_missing_references(std::uint32_t vmid) {
@@ -330,6 +345,11 @@ private:
     }
 
     void check_storages() {
+        if (content_at(now_, pve::kStorageFile).find('\r') != std::string_view::npos) {
+            plan_.effects.emplace_back(
+                "the current storage.cfg has CR or CRLF line ends, which hide its sections from "
+                "Proxmox VE and from the storage check; verify that no guest loses a storage");
+        }
         for (const StorageUse& use : storage_uses(now_, after_)) {
             if (use.is_taken) {
                 plan_.refuse(RefusedBy::Storage, "this would take storage " + use.storage +

@@ -35,9 +35,15 @@ std::map<std::string, std::string_view> entries_in(const std::string& path, std:
     } else if (!is_secret_path(path) && !guest_of(path)) {
         const bool has_types = !path.starts_with("mapping/");
         const auto headers = has_types ? pve::Headers::TypeAndName : pve::Headers::NameOnly;
+        // The built-in realms exist without a section. Proxmox VE saves them with just a comment.
+        if (path == kRealmFile) entries = {{"pam pam", ""}, {"pve pve", ""}};
         for (const pve::Section& section : pve::parse_section_config(text, headers).sections) {
             // A line "KEY: VALUE" looks like a header too.
             if (section.properties.empty()) continue;
+            if (path == kRealmFile && (section.name == "pam" || section.name == "pve") &&
+                section.properties.size() == 1 && section.find("comment") != nullptr) {
+                continue;
+            }
             entries[(has_types ? section.type : "mapping") + " " + std::string(section.name)] =
                 pve::trim(section.text);
         }

@@ -45,6 +45,12 @@ std::set<std::string> members_of(const PathListing& now, const ClusterFacts& fac
     return names;
 }
 
+bool has_guest_settings(const GuestPath& path, std::string_view text) {
+    const pve::Guest guest{{}, std::string(guest_directory(path.type)), std::string(text)};
+    return std::ranges::any_of(pve::parse_guest_config(guest).sections,
+                               [](const auto& section) { return !section.settings.empty(); });
+}
+
 class Reviewer {
 public:
     Reviewer(ChangeSet& changes, Plan& plan) : changes_(changes), plan_(plan) {}
@@ -271,16 +277,34 @@ private:
         if (lock == pve::kSuspendedLock) return;
         // A container's backup keeps a temporary snapshot.
         const bool has_snapshot = wanted.content.find("\n[vzdump]") != std::string_view::npos;
-        if (!lock.empty() && (!pve::is_complete_under(lock) || has_snapshot)) {
-            return leave(path, "that version is from the middle of an operation (lock: " + lock +
-                                   "); choose one before or after it");
-        }
+        if (!lock.empty() && (!pve::is_complete_under(lock) || has_snapshot))
+            return check_unfinished_guest(path, wanted.content, lock);
         const ListedEntry unlocked = wanted.with_content(pve::without_guest_lock(wanted.content));
         if (!is_named(path) && is_listed_file(entry_at(now_, path)) &&
             pve::without_guest_lock(content_at(now_, path)) == unlocked.content) {
             return leave(path, "");
         }
         propose(path, &unlocked);
+    }
+
+    /// A version from the middle of an operation may not match the storage, so it keeps its lock. That
+    /// is better than no configuration, but replaces an existing one only on request.
+    void check_unfinished_guest(const std::string& path, std::string_view wanted,
+                                const std::string& lock) {
+        const GuestPath guest = parse_guest_path(path).value();
+        if (!has_guest_settings(guest, pve::without_guest_lock(wanted))) {
+            return leave(path, "that version is a placeholder without settings (lock: " + lock +
+                                   "); choose one before or after it");
+        }
+        const auto found = guests_now_.find(guest.vmid);
+        const std::string_view present =
+            found == guests_now_.end() ? "" : content_at(now_, found->second);
+        // An undo names all of its files, but must not return to the middle of Proxmox VE's work.
+        const bool is_requested =
+            is_named(path) && (proposal_.may_extend || proposal_.hand_edit_time);
+        if (is_requested || present == wanted || !has_guest_settings(guest, present)) return;
+        leave(path, "that version is from the middle of an operation (lock: " + lock +
+                        "); choose one before or after it, or restore this file by name");
     }
 
     void keep_used_storages() {

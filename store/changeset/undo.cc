@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "store/base/quoting.h"
+#include "store/history/undo_command.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
@@ -27,17 +27,17 @@ constexpr auto kTasksOnVolumes = std::to_array<std::string_view>(
 constexpr std::size_t kAdvisedFilesMax = 5;
 
 std::string restore_command(const std::string& path, Version version) {
-    return "cfsgate restore " + shell_quote(path + "@" + std::to_string(version.value()));
+    return "cfsgate restore " + shell_operand(path + "@" + std::to_string(version.value()));
 }
 
 std::string restore_command(const FileEdit& file) {
     if (file.previous_version != Version())
         return restore_command(file.earlier_path(), file.previous_version);
     return "cfsgate restore " +
-           shell_quote(file.earlier_path() + "@#" + std::to_string(file.previous.value()));
+           shell_operand(file.earlier_path() + "@#" + std::to_string(file.previous.value()));
 }
 
-std::string removal_command(const std::string& path) { return "cfsgate rm " + shell_quote(path); }
+std::string removal_command(const std::string& path) { return "cfsgate rm " + shell_operand(path); }
 
 /// A guest's lock belongs to another operation, which may have begun or ended since.
 bool holds(const PathListing& tree, const std::string& path,
@@ -48,6 +48,21 @@ bool holds(const PathListing& tree, const std::string& path,
     if (state->purged) return entry->inode.version == state->version;
     if (!parse_guest_path(path)) return entry->content == state->text();
     return pve::without_guest_lock(entry->content) == pve::without_guest_lock(state->text());
+}
+
+/// Whether Proxmox VE has put a guest's pending changes into effect, as it does at a stop or start.
+bool applies_pending_changes(const FileEdit& file) {
+    const auto path = parse_guest_path(file.path);
+    if (!path || !file.before || !file.after || file.is_in_place) return false;
+    const std::string folder(guest_directory(path->type));
+    const pve::Guest before{{}, folder, std::string(file.before->text())};
+    const pve::Guest after{{}, folder, std::string(file.after->text())};
+    const auto has_pending = [](const pve::Guest& guest) {
+        return std::ranges::count(pve::parse_guest_config(guest).sections,
+                                  pve::GuestSection::Kind::Pending, &pve::GuestSection::kind) > 0;
+    };
+    return has_pending(before) && !has_pending(after) &&
+           !pve::differing_settings(before, after).empty();
 }
 
 class UndoPlanner {
@@ -83,6 +98,7 @@ public:
         }
         for (const GuestChange& guest : plan.guests) check_storage_operation(guest, plan);
         check_task(plan);
+        name_pending_changes(plan);
         if (std::ranges::all_of(edit_.files, [](const FileEdit& file) {
                 return !file.is_in_place && classify_path(file.path) == PathClass::State;
             })) {
@@ -250,6 +266,18 @@ private:
                   "recorded and may have changed its disks; revert the settings with " + tool;
         }
         if (!why.empty()) plan.refuse(PlanRefusal::Check::Storage, why);
+    }
+
+    void name_pending_changes(Plan& plan) const {
+        for (const FileEdit& file : edit_.files) {
+            if (edit_.origin.door == Door::Command || !applies_pending_changes(file)) continue;
+            const std::string vmid = std::to_string(guest_of(file.path).value());
+            plan.effects.push_back(
+                "guest " + vmid +
+                ": this undo only makes its changes pending again; to revert them, choose a "
+                "version from cfsgate history --guest " +
+                vmid + " and run: cfsgate restore " + shell_operand(file.path + "@VERSION"));
+        }
     }
 
     void check_task(Plan& plan) const {

@@ -5,10 +5,13 @@
 
 namespace cfsgate::store {
 
+std::string shell_operand(const std::string& word) {
+    return (word.starts_with('-') ? "-- " : "") + shell_quote(word);
+}
+
 std::string undo_command(const std::string& path, const std::string& snapshot) {
     if (path.empty()) return "cfsgate restore --all --version " + snapshot;
-    const char* const end_of_options = path.starts_with('-') ? "-- " : "";
-    return std::string("cfsgate restore ") + end_of_options + shell_quote(path + "@" + snapshot);
+    return "cfsgate restore " + shell_operand(path + "@" + snapshot);
 }
 
 }  // namespace cfsgate::store

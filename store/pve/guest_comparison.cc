@@ -6,7 +6,9 @@
 #include <iterator>
 #include <map>
 
+#include "store/base/display.h"
 #include "store/base/numbers.h"
+#include "store/base/quoting.h"
 #include "store/pve/guest_progress.h"
 #include "store/pve/guest_resources.h"
 #include "store/pve/property_string.h"
@@ -21,6 +23,16 @@ constexpr auto kSoftSettings = std::to_array<std::string_view>(
      "hookscript", "hostname",   "ipconfig", "meta",      "migrate_downtime", "migrate_speed",
      "name",       "nameserver", "onboot",   "parent",    "protection",       "searchdomain",
      "shares",     "sshkeys",    "startup",  "tags",      "unused",           "vmstatestorage"});
+
+/// Without their indexes. `qm set` and `pct set` do not take these as the file has them, or their
+/// values must not reach a log.
+constexpr auto kUnadvisedSettings = std::to_array<std::string_view>(
+    {"args", "cipassword", "description", "entrypoint", "env", "meta", "parent", "smbios",
+     "sshkeys", "unprivileged", "unused"});
+
+std::string_view key_without_index(std::string_view key) {
+    return key.substr(0, key.find_last_not_of("0123456789") + 1);
+}
 
 std::vector<Resource> current_disks(const Guest& guest) {
     Guest current = guest;
@@ -114,6 +126,10 @@ bool has_same_disks(const Guest& one, const Guest& other) {
     return disk_slots(one) == disk_slots(other) && has_same_sizes(one, other);
 }
 
+bool has_all_disks_of(const Guest& one, const Guest& other) {
+    return std::ranges::includes(disk_slots(one), disk_slots(other)) && has_same_sizes(one, other);
+}
+
 bool has_same_volumes(const Guest& one, const Guest& other) {
     return owned_volumes(one) == owned_volumes(other) && has_same_sizes(one, other);
 }
@@ -123,9 +139,9 @@ bool has_same_snapshots(const Guest& one, const Guest& other) {
 }
 
 Identity identity_of_guests(const Guest& one, const Guest& other, Identity recorded) {
-    if (one.folder != other.folder) return Identity::Other;
     if (without_guest_lock(one.configuration) == without_guest_lock(other.configuration))
         return Identity::Same;
+    if (one.folder != other.folder) return Identity::Other;
     for (const Identity found : {compare_property(one, other, "meta", "uid"), recorded,
                                  compare_property(one, other, "smbios1", "uuid")}) {
         if (found != Identity::Unknown) return found;
@@ -148,8 +164,30 @@ std::vector<std::string> differing_settings(const Guest& one, const Guest& other
 bool is_hardware(const Guest& guest, std::string_view key) {
     // pvestatd applies a container's cores by itself, and raw keys are read only at a start.
     if (guest.is_container() && (key == "cores" || key.starts_with("lxc."))) return false;
-    return std::ranges::count(kSoftSettings,
-                              key.substr(0, key.find_last_not_of("0123456789") + 1)) == 0;
+    return std::ranges::count(kSoftSettings, key_without_index(key)) == 0;
+}
+
+std::string advice_for_settings(const Guest& guest, const Guest& wanted) {
+    const auto values = current_settings(wanted);
+    std::string options;
+    std::vector<std::string> deleted;
+    std::vector<std::string> others;
+    for (const std::string& key : differing_settings(guest, wanted)) {
+        if (key.starts_with("lxc.") ||
+            std::ranges::count(kUnadvisedSettings, key_without_index(key)) > 0) {
+            others.push_back(key);
+        } else if (values.contains(key)) {
+            options += " --" + key + " " + shell_quote(values.at(key).back());
+        } else {
+            deleted.push_back(key);
+        }
+    }
+    if (!deleted.empty()) options += " --delete " + joined(deleted, ",");
+    std::vector<std::string> steps;
+    if (!others.empty()) steps.push_back("change " + joined(others) + " yourself");
+    const std::string tool = guest.is_container() ? "pct" : "qm";
+    if (!options.empty()) steps.push_back("run: " + tool + " set " + guest.id + options);
+    return joined(steps, " and ");
 }
 
 std::set<std::uint32_t> vmids_in_difference(std::string_view one, std::string_view other) {

@@ -51,7 +51,7 @@ def test_a_running_guest():
         plugged = configuration(first)
         pve.wait(lambda: "(running)" in second.exec(
             "cfsgate", "undo", "--guest", "100", "--dry-run").stdout, 60, "pvestatd reports it")
-        assert "breaks live migration" in refusal(second, "undo", "--guest", "100")
+        assert "on n1 run: qm set 100 --" in refusal(second, "undo", "--guest", "100")
         assert configuration(first) == plugged
         first.sh("qm stop 100")
         pve.wait(lambda: first.exec("cfsgate", "undo", "--guest", "100").returncode == 0, 60,

@@ -3,10 +3,12 @@
 import json
 import os
 import shlex
+import time
 
 import pytest
 
 import cfs
+from ipc_client import Client
 
 pytestmark = pytest.mark.sanitizers("asan")
 
@@ -56,6 +58,115 @@ class Host:
 def fresh_host():
     with cfs.Daemon() as daemon:
         yield Host(daemon)
+
+
+@pytest.fixture(name="running")
+def host_with_running_guests():
+    service = f"cfsgate-refusals-{os.getpid()}"
+    with cfs.Daemon(arguments=["--ipc", service]) as daemon, Client(service) as pvestatd:
+        for vmid in (100, 200):
+            pvestatd.set(f"rrd/pve-vm-9.0/{vmid}", f"3600:web:running:0:{int(time.time())}:1")
+        yield Host(daemon)
+
+
+def test_a_missing_guest_returns_with_the_lock_of_an_unfinished_operation(host):
+    locked = {VM: "cores: 1\nlock: snapshot-delete\n\n[old]\nsnapstate: delete\n",
+              CONTAINER: "cores: 1\nlock: backup\n\n[vzdump]\ncores: 1\n"}
+    complete, placeholder = VM.replace("100", "101"), VM.replace("100", "102")
+    saved = locked | {complete: "cores: 1\nlock: backup\n", placeholder: "# new\nlock: clone\n"}
+    for path, text in saved.items():
+        host.put(path, text)
+    host.snapshot()
+    for path in saved:
+        host.run("rm", path)
+    said = host.run("restore", "@then")
+    assert {path: host.text(path) for path in locked} == locked
+    assert "on pve1: qm unlock 100" in said and "on pve1: pct unlock 200" in said
+    assert host.text(complete) == "cores: 1\n" and "unlock 101" not in said
+    assert f"skipped: {placeholder} (that version is a placeholder" in said
+    host.run("restore", placeholder + "@then", code=1)
+    host.run("rm", VM)
+    assert "qm unlock 100" in host.run("undo", VM)
+
+
+def test_an_unfinished_operation_replaces_settings_only_on_request(host):
+    locked = "cores: 1\nlock: snapshot\n"
+    host.put(VM, locked)
+    host.snapshot()
+    host.put(VM, "cores: 2\n")
+    assert "restore this file by name" in host.run("restore", "nodes@then")
+    assert host.text(VM) == "cores: 2\n"
+    assert "qm unlock 100" in host.run("restore", VM + "@then")
+    host.put(VM, "")
+    host.run("restore", "nodes@then")
+    cfs.run("bash", "-c", f"echo 'numa: 1' >{VM}", cwd=host.daemon.mount, check=True)
+    host.run("undo", VM)
+    assert host.text(VM) == locked
+    host.save(VM, "cores: 3\n")
+    assert "middle of an operation" in host.run("undo", VM, code=1)
+
+
+def test_undo_returns_disks_to_a_running_guest_but_takes_none(running):
+    def by_hand(script):
+        cfs.run("bash", "-c", f"{script} {VM}", cwd=running.daemon.mount, check=True)
+    good = "cores: 1\n" + DISK
+    for script in ("echo 'numa: 1' >", ": >", "sed -i /scsi0/d"):
+        running.put(VM, good)
+        by_hand(script)
+        running.run("undo", "--guest", "100")
+        assert running.text(VM) == good
+    running.refuses("undo", VM, check="guest-in-use")
+    by_hand("sed -i s/disk-0/disk-1/")
+    running.refuses("undo", VM, check="guest-in-use")
+    running.save(VM, "cores: 1\n")
+    running.refuses("undo", VM, check="guest-in-use")
+
+
+def test_a_change_of_running_hardware_names_the_command_that_reverses_it(running):
+    running.put(VM, "args: secret\nboot: order=scsi0;net0\nname: a\n")
+    running.save(VM, "name: b\nnuma: 1\ntablet: 0\n")
+    assert ("on pve1 change args yourself and run: qm set 100 --boot 'order=scsi0;net0' --name 'a' "
+            "--delete numa,tablet;") in running.refuses("undo", VM, check="guest-in-use")
+    running.put(CONTAINER, "memory: 512\n")
+    running.save(CONTAINER, "memory: 64\n")
+    said = running.refuses("undo", CONTAINER, check="guest-in-use")
+    assert "run: pct set 200 --memory '512';" in said and "migration" not in said
+
+
+def test_the_undo_of_a_stop_says_that_changes_stay_pending(host):
+    host.put(VM, "memory: 32\n\n[PENDING]\nmemory: 48\n")
+    host.save(VM, "memory: 48\n", task="qmstop")
+    assert f"cfsgate restore '{VM}@VERSION'" in host.refuses("undo", VM, check="task")
+    assert "pending again" in host.run("undo", VM, "--allow", "task")
+
+
+def test_a_guest_in_the_wrong_directory_is_the_same_guest(host):
+    host.put(CONTAINER, "cores: 1\n")
+    host.put(VM, DISK)
+    cfs.run("mv", VM, os.path.dirname(CONTAINER), cwd=host.daemon.mount, check=True)
+    host.run("undo", "--guest", "100")
+    assert host.text(VM) == DISK
+
+
+def test_the_built_in_realms_are_never_removed(host):
+    host.put("user.cfg", "user:root@pam:1:0::::::\n")
+    host.put("domains.cfg",
+             "pam: pam\n\tcomment a\n\npve: pve\n\ttfa type=oath\n\nldap: corp\n\tserver1 s\n")
+    said = host.run("undo", "domains.cfg")
+    assert "removes ldap corp" in said and "changes pve pve" in said and "pam" not in said
+
+
+def test_line_ends_that_defeat_the_storage_check_are_named(host):
+    for end in ("\r\n", "\r", "\n"):
+        host.put("storage.cfg", "dir: a\n\tpath /a\n\ndir: b\n\tpath /b\n".replace("\n", end))
+        assert ("line ends" in host.run("undo", "storage.cfg")) == (end != "\n")
+
+
+def test_advice_works_for_a_name_with_a_leading_dash(host):
+    host.save("-old", "1\n")
+    for name, command in (("-old", "restore"), ("-new", "rm")):
+        cfs.run("bash", "-c", f"echo 2 >>{name}; echo 3 >>{name}", cwd=host.daemon.mount, check=True)
+        assert f"cfsgate {command} -- '{name}" in host.run("undo", "--", name, code=1)
 
 
 def test_only_a_task_that_is_known_to_be_harmless_is_undone(host):
