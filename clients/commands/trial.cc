@@ -31,6 +31,19 @@ int end_trial(const Arguments& arguments, const std::string& outcome) {
     return kOk;
 }
 
+bool is_missing_from_tree(const Arguments& arguments, const std::string& path) {
+    return ask(arguments.control, requests::Ls{.path = path, .count = 0}).error.name == "NotFound";
+}
+
+/// A trial accepts a path that does not exist yet, so a misread one would protect nothing.
+bool may_mean_working_directory(const Arguments& arguments, const std::string& operand) {
+    return !relative_path_hint(arguments, operand).empty() &&
+           is_missing_from_tree(arguments, operand) &&
+           (operand.find('/') == std::string::npos ||
+            !is_missing_from_tree(
+                arguments, tree_path(arguments, "./" + operand.substr(0, operand.rfind('/')))));
+}
+
 int run_try(const Arguments& arguments) {
     if (arguments.has(kRollBackNow) != arguments.operands.empty())
         return report({kUsage, "try: specify either PATH or --rollback; see cfsgate try --help"});
@@ -46,6 +59,11 @@ int run_try(const Arguments& arguments) {
         if (request.paths.back().starts_with('/')) {
             return report(
                 {kUsage, "cannot try '" + operand + "': it is not below " + arguments.mount});
+        }
+        if (may_mean_working_directory(arguments, operand)) {
+            return report({kUsage, "cannot try '" + operand + "': it does not exist in " +
+                                       arguments.mount + relative_path_hint(arguments, operand) +
+                                       ", and otherwise an absolute path"});
         }
     }
     const auto answer = ask(arguments.control, request);

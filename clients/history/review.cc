@@ -137,6 +137,9 @@ bool restores_file(const responses::Restored& done, const std::string& file) {
 }  // namespace
 
 int run_reviewed(const Arguments& arguments, const ReviewedCommand& command) {
+    if (arguments.source(kPreviewedPlan) == Source::CommandLine && !arguments.has(kPreviewedPlan))
+        return report(
+            {kUsage, "invalid value '' for --plan: expected the plan of --dry-run --json"});
     const Answer planned = command.ask({});
     if (!planned.response) return report(planned.error);
     const Preview preview = command.read(*planned.response);

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "store/base/numbers.h"
+#include "store/base/text.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -33,7 +34,7 @@ std::string_view take_any_of(std::string_view& text, std::string_view characters
 }
 
 bool take_prefix(std::string_view& text, std::string_view prefix) {
-    if (!text.starts_with(prefix)) return false;
+    if (to_lower(text.substr(0, prefix.size())) != prefix) return false;
     text.remove_prefix(prefix.size());
     return true;
 }
@@ -275,7 +276,7 @@ Result<std::int64_t> parse_calendar_time(std::string_view text, std::time_t now)
 }
 
 Result<std::int64_t> parse_any_time(std::string_view text, std::time_t now) {
-    if (text == "now") return now;
+    if (to_lower(text) == "now") return now;
     if (take_prefix(text, "@")) {
         const auto seconds = parse_number<std::int64_t>(take_any_of(text, kDecimalDigits));
         if (take_prefix(text, ".")) take_any_of(text, kDecimalDigits);

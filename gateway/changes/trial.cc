@@ -24,6 +24,7 @@ constexpr std::chrono::seconds kIdleTrialTick{30};
 constexpr std::chrono::seconds kTrialLockWait{10};
 constexpr std::uint32_t kTrialSecondsMax = 7 * 24 * 3600;
 constexpr std::uint64_t kRollbackShownSeconds = 24ULL * 3600;
+constexpr std::size_t kTrialPathsMax = 10000;
 constexpr std::size_t kRollbackNotesMax = 20;
 constexpr const char* kTrialLock = "cfsgate-trial";
 
@@ -129,6 +130,10 @@ Result<responses::Trial> Trial::begin(const std::vector<std::string>& paths,
                                       std::uint32_t seconds) {
     if (seconds == 0 || seconds > kTrialSecondsMax) {
         return fail(Errno::Invalid, "invalid trial duration: expected 1 second to 7 days");
+    }
+    if (paths.size() > kTrialPathsMax) {
+        return fail(Errno::Invalid, "cannot try more than " + std::to_string(kTrialPathsMax) +
+                                        " paths; name their directories");
     }
     TrialRecord record{{}, seconds, 0, {}};
     record.paths = CFSGATE_TRY(with_companions(context_.store, paths));

@@ -377,6 +377,30 @@ def test_a_preview_covers_the_files_and_the_overridden_refusals(host):
     host.run("restore", "nodes@then", "--plan", plan)
 
 
+def test_an_empty_plan_is_an_error(host):
+    host.put("f", "1\n")
+    assert "for --plan" in host.run("undo", "f", "--plan", "", code=2)
+    assert host.text("f") == "1\n"
+
+
+def test_a_trial_refuses_a_name_in_the_working_directory(host):
+    def start(path):
+        return cfs.cfsgate("try", "--control", host.daemon.control, "--mount", host.daemon.mount,
+                           path, cwd=host.daemon.path("firewall"))
+    host.put("firewall/cluster.fw", "[OPTIONS]\n")
+    for name in ("cluster.fw", "new.fw"):
+        done = start(name)
+        assert done.returncode == 2 and f"use './{name}'" in done.stderr
+    for path in ("./cluster.fw", "firewall", "firewall/new.fw"):
+        assert start(path).returncode == 0
+        assert "confirmed: firewall" in host.run("confirm")
+
+
+def test_a_trial_of_too_many_paths_is_refused(host):
+    with pytest.raises(AssertionError, match="more than 10000 paths"):
+        host.daemon.request("try", paths=[str(number) for number in range(10001)], seconds=60)
+
+
 def test_a_finished_undo_is_not_resumed(host):
     for path in "ab":
         host.put(path, "0\n")

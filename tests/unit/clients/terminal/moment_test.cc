@@ -78,6 +78,7 @@ TEST_F(MomentTest, Rfc3339AndJournalctlTimestamps) {
         EXPECT_EQ(parse_moment(text, kNow).value_or(0), kNow) << text;
     }
     EXPECT_EQ(parse_moment("today", kNow), 1699999200U);
+    EXPECT_EQ(parse_moment("Yesterday", kNow), 1699999200U - 86400);
     EXPECT_EQ(parse_moment("yesterday", kNow), 1699999200U - 86400);
     EXPECT_EQ(parse_moment("tomorrow UTC", kNow), 1700006400U);
 }
