@@ -51,9 +51,9 @@ Result<int> run_checkout(const Arguments& arguments) {
                          ", where private files would become readable; name another directory"});
     }
     if (has_from(arguments)) {
-        const auto backup = CFSGATE_TRY(open_source(arguments));
-        const TreeHead& head = backup.header.head;
-        return check_out(arguments, backup.tree,
+        const auto source = CFSGATE_TRY(open_source(arguments));
+        const TreeHead head = source.files.tree.head();
+        return check_out(arguments, source.files.tree,
                          {{"position", {{"version", head.version.value()}, {"time", head.mtime}}}});
     }
     const auto position = daemon_position(arguments, arguments.operands[0]);

@@ -126,7 +126,7 @@ Result<int> run_diff(const Arguments& arguments) {
 const DeclaredCommand kDiffCommand({
     .name = "diff",
     .operands = "PATH[@POSITION] [PATH@POSITION]",
-    .forms = {"PATH", "PATH@POSITION [PATH@POSITION]", "--from FILE PATH"},
+    .forms = {"PATH", "PATH@POSITION [PATH@POSITION]", "--from SOURCE PATH"},
     .summary = "Compare two versions of a file or directory",
     .description = std::string("Prints a unified diff between two positions, or between one "
                                "position and the current state. Without a position, shows the last "
@@ -136,11 +136,11 @@ const DeclaredCommand kDiffCommand({
     .examples = {"cfsgate diff storage.cfg", "cfsgate diff storage.cfg@17",
                  "cfsgate diff storage.cfg@17 @21", "cfsgate diff --names @before-upgrade",
                  "cfsgate diff --exit-code @approved"},
-    .options = {kNames, kDiffExitCode, kFromBackup, kBackupKey, kForeignBackup},
+    .options = {kNames, kDiffExitCode, kFromSource, kBackupKey, kForeignBackup},
     .run = run_diff,
     .listed = {Section::History, 2},
     .use = {Reach::History, InShadow::Reads},
-    .use_with = {{kFromBackup, {Reach::Daemon, InShadow::Reads}}},
+    .use_with = {{kFromSource, {Reach::Daemon, InShadow::Reads}}},
 });
 
 }  // namespace cfsgate::clients

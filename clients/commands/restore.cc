@@ -2,16 +2,13 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <ctime>
-#include <filesystem>
 #include <optional>
 #include <utility>
 
 #include "clients/commands/backup_source.h"
 #include "clients/commands/command_table.h"
-#include "clients/history/plain_files.h"
 #include "clients/history/position.h"
 #include "clients/history/review.h"
 #include "clients/instance/control_client.h"
@@ -42,10 +39,6 @@ constexpr Option kMoveGuests{
 constexpr Option kCredentials{
     .name = "credentials",
     .help = "also overwrite and delete existing keys, certificates and private files"};
-constexpr Option kFromSource{
-    .name = "from",
-    .value = "SOURCE",
-    .help = "restore from a backup file, or from a directory such as a checkout"};
 
 /// Errors: Invalid, if the command line does not say what to do.
 Result<requests::Restore> make_request(const Arguments& arguments) {
@@ -99,15 +92,17 @@ Result<requests::Restore> make_request(const Arguments& arguments) {
 /// Hands the tree to the daemon as a file in memory. A request cannot hold it, and on disk its
 /// secrets would outlast a killed command.
 int restore_from_tree(const Arguments& arguments, requests::Restore request,
-                      const std::string& operand, const store::Backup& backup,
-                      const std::string& source, const std::vector<std::string>& stripped = {}) {
+                      const std::string& operand, SourceTree source) {
+    const store::Backup backup{{}, std::move(source.files.tree)};
     const UniqueFd memory(::memfd_create("cfsgate-restore", MFD_CLOEXEC));
     const Status written =
         memory.valid() ? store::write_all(memory.get(), store::encode_backup(backup), 0, "memory")
                        : fail_posix(errno, "memory");
     if (!written) return report({kFailed, "cannot restore: " + written.error().detail});
     request.file = "/proc/" + std::to_string(::getpid()) + "/fd/" + std::to_string(memory.get());
-    return run_restore_request(arguments, request, operand, source, stripped);
+    request.purged = std::move(source.files.purged);
+    return run_restore_request(arguments, request, operand, source.label,
+                               source.files.without_comments);
 }
 
 /// A daemon before 0.3.0 ignores "/" in `purged`. The first ones report no version.
@@ -115,42 +110,33 @@ bool deletes_what_a_clone_lacks(const std::string& version) {
     return version.empty() || version.starts_with("0.1.") || version.starts_with("0.2.");
 }
 
-int restore_from_directory(const Arguments& arguments, requests::Restore request,
-                           const std::string& operand) {
-    const std::string directory = arguments.text(kFromSource);
+int restore_from_source(const Arguments& arguments, const requests::Restore& request,
+                        const std::string& operand) {
+    const std::string name = arguments.text(kFromSource);
     const auto wanted = follow_links_offline(arguments, request.path.value_or(""));
     const std::string path = normalized_path(wanted.value_or(""));
-    auto tree = read_plain_files(directory, path, arguments.control);
-    if (!tree) return report({kFailed, "cannot restore: " + tree.error().detail});
-    const bool is_copy = tree->tree.resolve("nodes") || tree->tree.resolve(kClusterIdFile);
+    auto opened = open_own_source(arguments, path);
+    if (const auto* error = std::get_if<AskError>(&opened)) return report(*error);
+    auto& source = std::get<SourceTree>(opened);
+    const store::MemoryTree& tree = source.files.tree;
+    const bool is_copy = source.header || tree.resolve("nodes") || tree.resolve(kClusterIdFile);
     if (path.empty() && !is_copy && !arguments.has(kForceChange) &&
         ask(arguments.control, requests::Ls{.path = "nodes", .count = 1}).response) {
         return report(
-            {kFailed, "cannot restore: " + directory +
+            {kFailed, "cannot restore: " + name +
                           " has no nodes directory, so restoring it would delete all guests; name "
-                          "a backup file or a copy of /etc/pve, or use --force"});
+                          "a backup file, a config.db or a copy of /etc/pve, or use --force"});
     }
-    if (std::ranges::count(tree->purged, "/") > 0) {
+    if (source.is_partial()) {
         const StatusAnswer daemon = ask_status(arguments.control);
         if (!daemon.status) return report(daemon.error);
         if (deletes_what_a_clone_lacks(daemon.status->version)) {
-            return report({kFailed, "cannot restore from " + directory +
+            return report({kFailed, "cannot restore from " + name +
                                         ", which may lack credentials and empty directories: " +
                                         kDaemonIsOlder});
         }
     }
-    request.purged = std::move(tree->purged);
-    return restore_from_tree(arguments, request, operand, {{}, std::move(tree->tree)},
-                             "the directory", tree->without_comments);
-}
-
-int restore_from_backup(const Arguments& arguments, const requests::Restore& request,
-                        const std::string& operand) {
-    const auto opened = open_own_source(arguments);
-    if (const auto* error = std::get_if<AskError>(&opened)) return report(*error);
-    const store::Backup& backup = std::get<ComparedBackup>(opened).backup;
-    return restore_from_tree(arguments, request, operand, backup,
-                             "the backup of " + time_text(backup.header.time));
+    return restore_from_tree(arguments, request, operand, std::move(source));
 }
 
 int run_restore(const Arguments& arguments) {
@@ -160,10 +146,7 @@ int run_restore(const Arguments& arguments) {
             {kUsage, "restore: " + request.error().detail + "; see cfsgate restore --help"});
     const std::string operand = request->path ? arguments.operands[0] : "/";
     if (!has_from(arguments)) return run_restore_request(arguments, *request, operand);
-    std::error_code unknown;  // then opening it as a backup reports the cause
-    return std::filesystem::is_directory(arguments.text(kFromSource), unknown)
-               ? restore_from_directory(arguments, *request, operand)
-               : restore_from_backup(arguments, *request, operand);
+    return restore_from_source(arguments, *request, operand);
 }
 
 }  // namespace

@@ -32,6 +32,8 @@ constexpr const char* kIncompleteMark = ".cfsgate-checkout-incomplete";
 constexpr const char* kPurgedList = ".cfsgate-purged";
 /// Never the number of an entry in the live tree, which a restore would take for a rename.
 constexpr std::uint64_t kFirstPlainInode = 1ULL << 60;
+/// The time to plan a restore grows with the cube of the depth.
+constexpr std::ptrdiff_t kPlainLevelsMax = 128;
 constexpr std::array<std::string_view, 12> kSkippedAtTop{
     kPurgedList, ".clusterlog", ".debug", ".members", ".rrd",   ".version",
     ".vmlist",   ".git",        "local",  "lxc",      "openvz", "qemu-server"};
@@ -114,7 +116,7 @@ Result<PlainFiles> with_purged_files(PlainFiles files, const std::string& direct
 }
 
 /// No mark of the Git export may reach /etc/pve, not even in a file that a restore adds by itself.
-Status remove_marks(Entry& entry, const std::string& path, bool is_wanted,
+Status remove_marks(Entry& entry, const std::string& path, const std::optional<std::string>& wanted,
                     const std::string& control, const pve::ExportFilter& filter,
                     PlainFiles& files) {
     if (entry.content.find(pve::kHiddenSecret) == std::string::npos) return {};
@@ -122,10 +124,10 @@ Status remove_marks(Entry& entry, const std::string& path, bool is_wanted,
     const std::string live =
         decode_base64(ask(control, requests::Get{path}).decoded().data).value_or("");
     const std::string filled = filter.fill_in(path, entry.content, live);
-    entry.content = pve::without_hidden_comments(filled);
-    if (entry.content.find(pve::kHiddenSecret) == std::string::npos) {
+    entry.content = wanted ? pve::without_hidden_comments(filled) : filled;
+    if (!wanted || entry.content.find(pve::kHiddenSecret) == std::string::npos) {
         if (entry.content != filled) files.without_comments.push_back(path);
-    } else if (is_wanted) {
+    } else if (is_within(path, *wanted)) {
         return fail(Errno::Invalid,
                     path + ": the Git export has replaced a value with '" +
                         std::string(pve::kHiddenSecret) +
@@ -166,7 +168,8 @@ Result<WrittenFiles> write_plain_files(const store::MemoryTree& tree,
     return written;
 }
 
-Result<PlainFiles> read_plain_files(const std::string& directory, const std::string& wanted,
+Result<PlainFiles> read_plain_files(const std::string& directory,
+                                    const std::optional<std::string>& wanted,
                                     const std::string& control) {
     if (exists(directory + "/" + kIncompleteMark)) {
         return fail(Errno::Invalid, directory + ": its checkout did not finish; check out again");
@@ -187,7 +190,12 @@ Result<PlainFiles> read_plain_files(const std::string& directory, const std::str
             if (::lstat(file.c_str(), &info) != 0) return fail_posix(errno, file);
             Entry entry = CFSGATE_TRY(read_plain_entry(file, info));
             const std::string path = file.substr(directory.size() + 1);
-            CFSGATE_TRY(remove_marks(entry, path, is_within(path, wanted), control, filter, files));
+            if (std::ranges::count(path, '/') >= kPlainLevelsMax) {
+                return fail(Errno::Invalid, directory + ": more than " +
+                                                std::to_string(kPlainLevelsMax) +
+                                                " levels deep; name a copy of /etc/pve");
+            }
+            CFSGATE_TRY(remove_marks(entry, path, wanted, control, filter, files));
             const InodeNumber added = add_plain_entry(tree, std::move(entry), number, name);
             if (S_ISDIR(info.st_mode)) waiting.emplace_back(file, added);
             if (tree.usage().content_bytes > limits::kTreeBytesMax ||

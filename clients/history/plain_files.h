@@ -2,6 +2,7 @@
 // A tree as ordinary files in a directory: `checkout` and `restore --from`.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -32,10 +33,12 @@ struct PlainFiles {
 };
 
 /// Skips the virtual files and links of a copy of the mount, and `.git`. Errors: Invalid for any
-/// other link or special file, for an empty or incomplete directory, and for a file within the path
-/// `wanted` whose values remain hidden; FileTooBig; system errors.
-/// The files of the daemon at `control` supply hidden text; see ExportFilter::fill_in().
-Result<PlainFiles> read_plain_files(const std::string& directory, const std::string& wanted,
+/// other link or special file, for an empty, incomplete or too deep directory, and for a file within
+/// the path `wanted` whose values remain hidden; FileTooBig; system errors.
+/// The files of the daemon at `control` supply hidden text; see ExportFilter::fill_in(). Without
+/// `wanted`, the remaining marks stay in the files, so the result must only be displayed.
+Result<PlainFiles> read_plain_files(const std::string& directory,
+                                    const std::optional<std::string>& wanted,
                                     const std::string& control);
 
 }  // namespace cfsgate::clients

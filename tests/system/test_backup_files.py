@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Host files in a backup, and a backup as the source of show, diff, checkout and restore."""
+import contextlib
 import hashlib
 import json
 import os
 import pathlib
+import shutil
+import sqlite3
 import stat
 import struct
 
@@ -152,6 +155,55 @@ def test_a_backup_is_a_source(make_daemon, tmp_path, encrypted):
     assert daemon.client("diff", *source, "d/file").stdout.splitlines()[-2:] == ["-old", "+new"]
     assert "restored the backup" in daemon.client("restore", *source, "d/file").stdout
     assert daemon.client("diff", "--names", *source, "/").stdout == "later: nothing -> file\n"
+
+
+@pytest.mark.parametrize("command", [["export"], ["checkout", "then"]])
+def test_diff_and_restore_read_a_database_and_a_directory(make_daemon, tmp_path, command):
+    daemon = make_daemon().start()
+    daemon.put("file", b"old\n")
+    daemon.request("snapshot-create", name="then")
+    daemon.client(*command, tmp_path / "copy")
+    daemon.put("file", b"new\n")
+    daemon.put("later", b"new\n")
+    source = ["--from", tmp_path / "copy"]
+    assert daemon.client("diff", *source, "file").stdout.splitlines()[-2:] == ["-old", "+new"]
+    daemon.client("restore", *source, "file")
+    assert daemon.client("diff", "--names", *source, "/").stdout == "later: nothing -> file\n"
+    daemon.client("restore", *source)
+    daemon.client("diff", "--exit-code", *source, "/")
+
+
+def test_a_copy_of_a_database_is_read_with_its_wal_and_not_changed(make_daemon, tmp_path, target):
+    daemon = make_daemon().start()
+    cfs.make_database(target / "config.db",
+                      [(2, 0, 4, "nodes", None), (3, 2, 4, "pve1", None), (4, 0, 8, "f", b"old")])
+    with contextlib.closing(sqlite3.connect(target / "config.db", isolation_level=None)) as writer:
+        writer.execute("PRAGMA journal_mode=WAL")
+        writer.execute("UPDATE tree SET data = ? WHERE name = 'f'", (b"new",))
+        copy = shutil.copytree(target, tmp_path / "copy")
+    before = entries(copy)
+    source = ["--from", copy / "config.db"]
+    assert "restored the database of 2023-11-" in daemon.client("restore", *source, "f").stdout
+    assert daemon.get("f") == b"new" and run("show", *source, "f") == "new"
+    assert entries(copy) == before
+
+
+def test_an_unusable_database_or_directory_changes_nothing(make_daemon, tmp_path):
+    daemon = make_daemon().start()
+    database = (SAMPLE.parent.parent / "pmxcfs-9.1.6/config.db").read_bytes()
+    (tmp_path / "truncated").write_bytes(database[:len(database) // 2])
+    cfs.make_database(tmp_path / "empty", [])
+    cfs.make_database(tmp_path / "other", [(2, 0, 4, "nodes", None), (3, 2, 4, "other", None)])
+    (tmp_path / ("deep/" * 130)).mkdir(parents=True)
+    checksum = daemon.checksum()
+    for name, error in (("truncated", "malformed"), ("empty", "database is empty"),
+                        ("other", "--foreign"), ("deep", "128 levels")):
+        for command in (["restore", "--force"], ["diff", "/"]):
+            done = daemon.client(*command, "--from", tmp_path / name, check=False)
+            assert done.returncode == 1 and error in done.stderr, done.stderr
+    assert daemon.checksum() == checksum
+    daemon.client("restore", "--foreign", "--from", tmp_path / "other", "nodes/other")
+    assert os.path.isdir(daemon.path("nodes/other"))
 
 
 def test_a_corrupt_or_foreign_backup_changes_nothing(daemon, tmp_path):

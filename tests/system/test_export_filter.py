@@ -156,6 +156,16 @@ def cloned_export(daemon, files):
     return clone
 
 
+def test_a_clone_differs_only_in_what_has_changed_since_the_export(daemon):
+    clone = cloned_export(daemon, {planted.VM: b"#why\nargs: old\n", "priv/token.cfg": KEY_BODY})
+    done = daemon.client("diff", "--exit-code", "--from", clone, "/")
+    assert not done.stdout and "not compared" in done.stderr
+    assert "nothing -> file" in daemon.client("diff", "--names", "--from", clone, "priv").stdout
+    daemon.put(planted.VM, b"#why\nargs: new\n")
+    patch = daemon.client("diff", "--from", clone, planted.VM).stdout
+    assert "-args: <hidden by cfsgate>" in patch and "+args: new" in patch
+
+
 def test_a_restore_leaves_a_file_alone_that_differs_only_in_hidden_comments(daemon):
     files = {planted.VM: b"#why\nmemory: 512\n", "firewall/cluster.fw": b"[RULES]\nIN DROP # why\n"}
     clone = cloned_export(daemon, files)
