@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "gateway/changes/guest_traces.h"
+#include "gateway/changes/history_notes.h"
 #include "store/base/numbers.h"
 #include "store/changeset/undo.h"
 #include "store/model/path.h"
@@ -103,9 +104,14 @@ ChangeSource restore_source(const ChangeContext& context, RestoreScope scope,
         const auto tree = std::make_shared<const store::PastState>(CFSGATE_TRY(scope.tree()));
         position = tree->point();
         if (!scope.is_from_file) position.time = CFSGATE_TRY(time_of(context, position));
-        return Planner([&context, scope, tree](const store::PathListing& now,
-                                               const store::ClusterFacts& facts) {
-            return plan_restore(context, scope, *tree, now, facts);
+        std::optional<std::string> note;
+        if (!scope.is_from_file && !scope.options.is_unattended && !scope.paths.at(0).empty())
+            note = note_on_unfinished_edit(context, scope.paths.at(0), position.sequence);
+        return Planner([&context, scope, tree, note](const store::PathListing& now,
+                                                     const store::ClusterFacts& facts) {
+            auto plan = plan_restore(context, scope, *tree, now, facts);
+            if (plan && note) plan->effects.push_back(*note);
+            return plan;
         });
     };
 }
@@ -119,7 +125,7 @@ ChangeSource undo_source(const ChangeContext& context, UndoChoice choice, store:
             CFSGATE_TRY(choice.version ? edit_with_version(history, source, *choice.version)
                                        : store::find_last_edit(source, choice.query));
         const auto earlier = choice.version ? std::nullopt : edit_undone_by(edit, history, source);
-        return Planner([choice, edit, earlier, &undone](
+        return Planner([&context, choice, edit, earlier, &undone](
                            const store::PathListing& now,
                            const store::ClusterFacts& facts) -> Result<store::Plan> {
             auto rest = earlier ? store::plan_undo(now, *earlier, {}, facts) : fail(Errno::Invalid);
@@ -136,7 +142,11 @@ ChangeSource undo_source(const ChangeContext& context, UndoChoice choice, store:
             const store::UndoSelection selects = [&](const std::string& path) {
                 return choice.query.selects(path);
             };
-            return store::plan_undo(now, edit, choice.version ? nullptr : selects, facts);
+            auto plan = store::plan_undo(now, edit, choice.version ? nullptr : selects, facts);
+            if (!plan || !choice.query.guest) return plan;
+            if (auto note = note_on_later_ha_change(context, now, edit, *choice.query.guest))
+                plan->effects.push_back(std::move(*note));
+            return plan;
         });
     };
 }

@@ -5,6 +5,7 @@ add_library(cfsgate_daemon STATIC
   changes/file_locks.cc
   changes/guest_activity.cc
   changes/guest_traces.cc
+  changes/history_notes.cc
   changes/past_trees.cc
   changes/sources.cc
   changes/tree_writer.cc

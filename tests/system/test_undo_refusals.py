@@ -377,6 +377,28 @@ def test_a_preview_covers_the_files_and_the_overridden_refusals(host):
     host.run("restore", "nodes@then", "--plan", plan)
 
 
+def test_a_position_inside_an_edit_is_named(host):
+    host.put(VM, "cores: 1\n")
+    host.save(VM, "cores: 1\n[PENDING]\ncores: 2\n", "cores: 2\n", task="qmconfig")
+    edit = host.daemon.request("history", path=VM)["edits"][0]
+    before, after = edit["previous_version"], edit["version"]
+    said = host.run("restore", f"{VM}@{after - 1}")
+    assert f"inside edit {after}," in said and f"before that edit is {before}\n" in said
+    for version in (before, after):
+        assert "inside" not in host.run("restore", f"{VM}@{version}")
+
+
+def test_the_undo_of_a_guest_names_a_later_ha_change(host):
+    host.put("ha/resources.cfg", "vm: 100\n")
+    host.put(VM, "name: a\n")
+    host.put(VM, "name: b\n")
+    for resources, is_named in (("vm: 100\n\nvm: 101\n", False), ("", True),
+                                ("vm: 100\n\tstate stopped\n", True)):
+        host.put("ha/resources.cfg", resources)
+        said = host.run("undo", "--guest", "100", "--dry-run")
+        assert ("its HA settings have changed" in said) == is_named
+
+
 def test_an_empty_plan_is_an_error(host):
     host.put("f", "1\n")
     assert "for --plan" in host.run("undo", "f", "--plan", "", code=2)
