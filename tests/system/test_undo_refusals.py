@@ -165,7 +165,8 @@ def test_line_ends_that_defeat_the_storage_check_are_named(host):
 def test_advice_works_for_a_name_with_a_leading_dash(host):
     host.save("-old", "1\n")
     for name, command in (("-old", "restore"), ("-new", "rm")):
-        cfs.run("bash", "-c", f"echo 2 >>{name}; echo 3 >>{name}", cwd=host.daemon.mount, check=True)
+        cfs.run("bash", "-c", f"echo 2 >>{name}; echo 3 >>{name}", cwd=host.daemon.mount,
+                check=True)
         assert f"cfsgate {command} -- '{name}" in host.run("undo", "--", name, code=1)
 
 
