@@ -20,7 +20,8 @@ Result<std::optional<std::string>> find_unfinished_edit(const ChangeContext& con
         CFSGATE_TRY(store::History::open(context.state_directory, context.store.journal_index()));
     const store::EditQuery query{.path = path,
                                  .after = position,
-                                 .before = Sequence(position.value() + kUnfinishedEditRecords)};
+                                 .before = Sequence(position.value() + kUnfinishedEditRecords),
+                                 .with_content = false};
     auto search = CFSGATE_TRY(store::EditSearch::open(save_source(context, history), query));
     for (bool more = true; more;) {
         const store::FoundEdits found = CFSGATE_TRY(search.next(kUnfinishedEditRecords));
