@@ -14,7 +14,7 @@
 #include "clients/terminal/output.h"
 #include "clients/terminal/table.h"
 #include "store/base/quoting.h"
-#include "store/history/undo_command.h"
+#include "store/base/shell_operand.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -111,7 +111,7 @@ void note_older_edits(const Arguments& arguments, const requests::Log& request) 
     report({kOk, (first.empty() ? "the log is empty"
                                 : "the log reaches back only to " + time_text(first[0].time)) +
                      "; to list older edits, run: cfsgate history" +
-                     (request.path ? " " + store::shell_operand(arguments.operands[0]) : "")});
+                     (request.path ? " " + shell_operand(arguments.operands[0]) : "")});
 }
 
 int print_log(const Arguments& arguments, requests::Log request) {

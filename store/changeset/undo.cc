@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "store/history/undo_command.h"
+#include "store/base/shell_operand.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"

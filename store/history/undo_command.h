@@ -5,9 +5,6 @@
 
 namespace cfsgate::store {
 
-/// Quotes the last argument of an advised command, after "--" if it would be taken for an option.
-std::string shell_operand(const std::string& word);
-
 /// The shell command that restores `path` from `snapshot`. An empty path is the whole file system.
 std::string undo_command(const std::string& path, const std::string& snapshot);
 
