@@ -2,6 +2,7 @@
 #include "gateway/control/edit_boundaries.h"
 
 #include <functional>
+#include <memory>
 
 #include "gateway/changes/past_trees.h"
 #include "gateway/queries/queries.h"
@@ -12,19 +13,22 @@ namespace cfsgate::gateway::daemon {
 namespace {
 
 /// Opens its own view, since a search is too long to keep one open.
-Result<bool> is_current_entry(const ChangeContext& context, const std::string& path,
-                              const std::optional<store::SavedEntry>& entry) {
+Result<std::optional<store::SavedEntry>> current_saved_entry(const ChangeContext& context,
+                                                             const std::string& path) {
     const auto view = CFSGATE_TRY(context.store.read());
     const auto number = view->resolve(path);
     if (!number) {
         const Errno code = number.error().code;
-        if (code == Errno::NotFound || code == Errno::NotDirectory) return !entry;
+        if (code == Errno::NotFound || code == Errno::NotDirectory)
+            return std::optional<store::SavedEntry>();
         return tl::unexpected(number.error());
     }
     const Inode inode = CFSGATE_TRY(view->inode(*number));
-    if (!entry || entry->type != inode.type) return false;
-    if (inode.is_directory() || inode.version == entry->version) return true;
-    return entry->content && *entry->content == CFSGATE_TRY(view->content(inode));
+    store::SavedEntry entry;
+    entry.type = inode.type;
+    if (!inode.is_directory())
+        entry.content = std::make_shared<const std::string>(CFSGATE_TRY(view->content(inode)));
+    return std::optional(entry);
 }
 
 Result<store::Neighbors> search_neighbors(const ChangeContext& context, const store::Edit& edit) {
@@ -32,7 +36,7 @@ Result<store::Neighbors> search_neighbors(const ChangeContext& context, const st
     const auto history =
         CFSGATE_TRY(store::History::open(context.state_directory, context.store.journal_index()));
     return store::find_neighbors(save_source(context, history), edit,
-                                 std::bind_front(is_current_entry, std::cref(context)));
+                                 std::bind_front(current_saved_entry, std::cref(context)));
 }
 
 responses::Neighbors describe_neighbors(const Result<store::Neighbors>& found) {

@@ -18,18 +18,30 @@ constexpr std::int64_t kNeighborHorizonSeconds = 900;
 /// Another node's edit ends the search only if it is this much older, since its clock may differ.
 constexpr std::int64_t kNeighborSkewSeconds = 60;
 
-/// Collects the chain around one edit, without keeping contents.
+/// None for a missing entry.
+using EntryState = std::optional<std::pair<EntryType, ContentDigest>>;
+
+EntryState entry_state(const std::optional<SavedEntry>& entry, const ContentFacts& facts) {
+    return entry ? EntryState(std::pair(entry->type, facts.digest)) : std::nullopt;
+}
+
+Result<EntryState> current_entry_state(const CurrentEntry& current, const std::string& path) {
+    Save save;
+    save.after = CFSGATE_TRY(current(path));
+    return entry_state(save.after, digest_saves({save}).front().after_facts);
+}
+
+/// Collects the chain around one edit.
 class NeighborChain {
 public:
-    NeighborChain(const Edit& edit, const IsCurrent& is_current)
-        : edit_(edit), is_current_(is_current), begin_(edit.first_time) {
+    explicit NeighborChain(const Edit& edit) : edit_(edit), begin_(edit.first_time) {
         for (const FileEdit& file : edit.files) paths_.insert({file.path, file.earlier_path()});
     }
 
     /// Takes the edits newest first. Returns whether an older one can still be a neighbor.
-    Result<bool> add(const Edit& other) {
+    bool add(const Edit& other) {
         const bool is_earlier = other.sequence < edit_.sequence;
-        if (is_earlier) CFSGATE_TRY(close_later_side());
+        if (is_earlier) close_later_side();
         const bool is_same_node = other.node == edit_.node && !other.transferred;
         if (is_earlier &&
             begin_ - other.time > (is_same_node ? kNeighborGapSeconds : kNeighborSkewSeconds)) {
@@ -37,7 +49,7 @@ public:
         }
         if (!is_same_node || other.sequence == edit_.sequence || other.origin.door == Door::Command)
             return true;
-        Link link = CFSGATE_TRY(link_of(other));
+        Link link = link_of(other);
         if (link.neighbor.files.empty()) return true;
         if (is_earlier && earlier_++ == kNeighborsMax) {
             is_cut_ = true;
@@ -49,9 +61,9 @@ public:
         return true;
     }
 
-    Result<Neighbors> finish() {
-        CFSGATE_TRY(close_later_side());
-        const std::map<std::string, std::size_t> reverted = reverted_links();
+    Result<Neighbors> finish(const CurrentEntry& current) {
+        close_later_side();
+        const std::map<std::string, std::size_t> reverted = CFSGATE_TRY(reverted_links(current));
         std::deque<Neighbor> later;
         std::deque<Neighbor> earlier;
         for (std::size_t index = 0; index < links_.size(); ++index) {
@@ -74,11 +86,10 @@ public:
     }
 
 private:
-    /// Which sides of an edit's change the current tree has.
     struct PathState {
         std::string path;
-        bool is_as_before = false;
-        bool is_as_after = false;
+        EntryState before;
+        EntryState after;
     };
     struct Link {
         Neighbor neighbor;
@@ -86,30 +97,24 @@ private:
         std::vector<PathState> states = {};
     };
 
-    Result<Link> link_of(const Edit& edit) const {
+    Link link_of(const Edit& edit) const {
         Link link{{edit.version, edit.time, edit.origin}, edit.first_time};
-        const std::optional<SavedEntry> absent;
-        const auto compare = [&](const std::string& path, const std::optional<SavedEntry>& before,
-                                 const std::optional<SavedEntry>& after) -> Status {
-            const bool is_as_before = CFSGATE_TRY(is_current_(path, before));
-            const bool is_as_after = CFSGATE_TRY(is_current_(path, after));
-            link.states.push_back({path, is_as_before, is_as_after});
-            if (!paths_.contains(path)) link.neighbor.has_other_files = true;
-            return {};
-        };
         for (const FileEdit& file : edit.files) {
             if (is_routine_path(file.path) || has_trait(file.path, PathTrait::OnlyGrows)) continue;
             link.neighbor.files.push_back({file.kind(), file.path, file.moved_from});
-            const bool is_move = !file.moved_from.empty();
-            if (is_move) CFSGATE_TRY(compare(file.moved_from, file.before, absent));
-            CFSGATE_TRY(compare(file.path, is_move ? absent : file.before, file.after));
+            EntryState before = entry_state(file.before, file.before_facts);
+            if (!file.moved_from.empty())
+                link.states.push_back({file.moved_from, std::exchange(before, std::nullopt), {}});
+            link.states.push_back({file.path, before, entry_state(file.after, file.after_facts)});
+            if (!paths_.contains(file.path) || !paths_.contains(file.earlier_path()))
+                link.neighbor.has_other_files = true;
         }
         return link;
     }
 
     /// Drops the later edits that are not chained, and adds the given edit. Only the first call acts.
-    Status close_later_side() {
-        if (own_index_) return {};
+    void close_later_side() {
+        if (own_index_) return;
         std::int64_t end = edit_.time;
         std::size_t newest = links_.size();
         for (std::size_t index = links_.size(); index-- > 0;) {
@@ -120,24 +125,25 @@ private:
         links_.erase(links_.begin(), links_.begin() + static_cast<std::ptrdiff_t>(newest));
         is_cut_ = links_.size() > kNeighborsMax;
         own_index_ = links_.size();
-        links_.push_back(CFSGATE_TRY(link_of(edit_)));
-        return {};
+        links_.push_back(link_of(edit_));
     }
 
     /// For each path whose current state occurs in the chain: the number of links after that state.
-    std::map<std::string, std::size_t> reverted_links() const {
+    Result<std::map<std::string, std::size_t>> reverted_links(const CurrentEntry& current) const {
+        std::map<std::string, EntryState> present;
         std::map<std::string, std::size_t> counts;
         for (std::size_t index = 0; index < links_.size(); ++index) {
             for (const PathState& state : links_[index].states) {
-                if (state.is_as_after) counts.try_emplace(state.path, index);
-                if (state.is_as_before) counts.try_emplace(state.path, index + 1);
+                const auto [now, is_new] = present.try_emplace(state.path);
+                if (is_new) now->second = CFSGATE_TRY(current_entry_state(current, state.path));
+                if (now->second == state.after) counts.try_emplace(state.path, index);
+                if (now->second == state.before) counts.try_emplace(state.path, index + 1);
             }
         }
         return counts;
     }
 
     const Edit& edit_;
-    const IsCurrent& is_current_;
     std::set<std::string> paths_;  ///< of the given edit
     std::deque<Link> links_;       ///< newest first
     std::optional<std::size_t> own_index_;
@@ -149,12 +155,13 @@ private:
 }  // namespace
 
 Result<Neighbors> find_neighbors(const SaveSource& source, const Edit& edit,
-                                 const IsCurrent& is_current) {
+                                 const CurrentEntry& current) {
     if (edit.origin.door == Door::Command) return Neighbors();
     const auto until = static_cast<std::uint32_t>(
         std::min<std::int64_t>(edit.time + kNeighborHorizonSeconds, UINT32_MAX));
-    EditSearch search = CFSGATE_TRY(EditSearch::open(source, {.until = until}, edit.sequence));
-    NeighborChain chain(edit, is_current);
+    EditSearch search = CFSGATE_TRY(
+        EditSearch::open(source, {.until = until, .with_content = false}, edit.sequence));
+    NeighborChain chain(edit);
     std::string gap;
     for (bool more = true; more;) {
         // One at a time, so that only a gap next to the chain is reported.
@@ -162,10 +169,10 @@ Result<Neighbors> find_neighbors(const SaveSource& source, const Edit& edit,
         if (!page.gaps.empty()) gap = page.gaps.front();
         more = page.more;
         for (const Edit& other : page.edits) {
-            if (!CFSGATE_TRY(chain.add(other))) more = false;
+            if (!chain.add(other)) more = false;
         }
     }
-    Neighbors found = CFSGATE_TRY(chain.finish());
+    Neighbors found = CFSGATE_TRY(chain.finish(current));
     if (!gap.empty()) found.why_incomplete = gap;
     return found;
 }

@@ -38,12 +38,12 @@ struct Neighbors {
     std::string why_incomplete = {};   ///< empty if there are no others
 };
 
-/// Whether the current tree has this entry at the path, or for none, lacks the path.
-using IsCurrent = std::function<Result<bool>(const std::string&, const std::optional<SavedEntry>&)>;
+/// The type and content that a path has in the current tree; none if it is missing.
+using CurrentEntry = std::function<Result<std::optional<SavedEntry>>(const std::string& path)>;
 
 /// Omits edits of routine files, and those that have been reverted. cfsgate's own edits have known
 /// boundaries, so they neither have neighbors nor count as such. Errors: those of reading history.
 Result<Neighbors> find_neighbors(const SaveSource& source, const Edit& edit,
-                                 const IsCurrent& is_current);
+                                 const CurrentEntry& current);
 
 }  // namespace cfsgate::store
