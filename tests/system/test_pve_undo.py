@@ -1,11 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """After undo, restore and merge, Proxmox VE's guests still start and migrate."""
+import base64
+import collections
+import json
+import os
+import re
+
 import pytest
 
-from harness import prerequisites, pve_cluster, pve_operations
+import cfs
+from harness import prerequisites, pve_cluster, pve_operations, undo_oracle
 from harness.pve_cluster import in_parallel
 from harness.pve_comparison import run
 from harness.recorded_operations import FUNCTIONS, STAND_INS
+from harness.undo_oracle import EXACT, PARTIAL, REFUSED, STOPPED
 
 pytestmark = [pytest.mark.proxmox, pytest.mark.needs(*pve_cluster.NEEDS), pytest.mark.seconds(1200)]
 
@@ -82,40 +90,166 @@ def test_a_web_edit_is_one_edit_of_the_web_user():
     assert not run(scenario, "cfsgate", 2, qdevice=False)
 
 
-def undo_each(operations, paths):
+def edits_after(node, sequence, *options):
+    """The entries of each later edit, by its sequence."""
+    node.cfsgate("sync")
+    edits = collections.defaultdict(list)
+    for entry in json.loads(node.cfsgate("history", "--json", *options).stdout)["edits"]:
+        if entry["sequence"] > sequence:
+            edits[entry["sequence"]].append(entry)
+    return edits
+
+
+def file_edits_after(node, sequence):
+    return [entries for entries in edits_after(node, sequence, "-n", "30").values()
+            if any((entry["after"] or entry["before"])["kind"] == "file" for entry in entries)]
+
+
+def write_tree(node, files):
+    present = undo_oracle.read_tree(node.tree)
+    for path in present.keys() - files.keys():
+        os.unlink(f"{node.tree}/{path}")
+    for path, content in files.items() - present.items():
+        os.makedirs(os.path.dirname(f"{node.tree}/{path}"), exist_ok=True)
+        cfs.replace(f"{node.tree}/{path}", content)
+
+
+Undone = collections.namedtuple("Undone", "outcome edits said")
+
+
+def run_and_undo(node, command, paths, is_shadow):
+    """Ends with the files that the command has left."""
+    def undo(*words):
+        node.cfsgate("sync")
+        return node.cfsgate("undo", *words, check=False)
+
+    def files():
+        return undo_oracle.read_tree(node.tree)
+    seen_before, before = pve_operations.observe(node, paths), files()
+    last = max(edits_after(node, 0, "-n", "1"))
+    undo_oracle.await_isolation(node)
+    node.sh(FUNCTIONS + command)
+    seen_after, after = pve_operations.observe(node, paths), files()
+    assert seen_after != seen_before, command
+    edits = len(file_edits_after(node, last))
+    outcome, said = undo_oracle.judge(undo, "/", files, before, after, is_isolated=True)
+    if outcome in (EXACT, PARTIAL) and (left := pve_operations.observe(node, paths) ^ seen_before):
+        outcome, said = undo_oracle.WRONG, f"{said}the undo leaves {sorted(left)}"
+    if outcome == EXACT and not is_shadow:
+        node.sh("cfsgate undo / --force")
+    elif outcome != REFUSED:
+        write_tree(node, after)
+    assert (pve_operations.observe(node, paths), files()) == (seen_after, after), command
+    return Undone(outcome, edits, said)
+
+
+# The outcome and the number of edits, unless it is one edit that is undone exactly or refused as
+# pve_operations.py says. The keys are the ends of commands.
+EXCEPTIONS = {
+    "cfsgate": {},
+    "shadow": {
+        "delete=net0,tags": (REFUSED, 2),
+        "101/template": (REFUSED, 3),
+        "DELETE /access/domains/corp": (PARTIAL, 2),
+        "pvesm remove pbs": (PARTIAL, 2),
+        "ip=192.0.2.99/24": (REFUSED, 3),
+        # The IPAM's edit needs --allow state.
+        "bridge=net1": (STOPPED, 3),
+        "delete=net0": (STOPPED, 3),
+        "qm disk rescan": (REFUSED, 2),
+        "delete=unused0 cores=2 name=www": (REFUSED, 2),
+    },
+}
+on_both = pytest.mark.parametrize("daemon", EXCEPTIONS)
+
+
+def undo_each(daemon, operations, paths, setup=""):
     def scenario(pve):
         node = pve[1]
-        node.sh(STAND_INS + pve_operations.SETUP)
+        node.sh(STAND_INS + pve_operations.SETUP + setup)
         wrong = []
-        before = pve_operations.observe(node, paths)
         for command, refusal in operations:
-            node.sh(FUNCTIONS + command)
-            after = pve_operations.observe(node, paths)
-            assert after != before, command
-            done = node.exec("cfsgate", "undo", "/")
-            print(f"exit {done.returncode}: {command}")
-            if (done.returncode != 0) != bool(refusal) or (refusal or "") not in done.stdout:
-                wrong.append(f"{command}: {done.stdout}")
-            if done.returncode == 0:
-                if changed := pve_operations.observe(node, paths) ^ before:
-                    wrong.append(f"{command}: the undo leaves {sorted(changed)}")
-                node.sh("cfsgate undo / --force")
-            before = pve_operations.observe(node, paths)
-            if changed := before ^ after:
-                wrong.append(f"{command}: a refusal or a second undo leaves {sorted(changed)}")
+            outcome, edits, said = run_and_undo(node, command, paths, daemon == "shadow")
+            print(f"{outcome}: {edits} edits: {command}")
+            expected = next((one for end, one in EXCEPTIONS[daemon].items()
+                             if command.endswith(end)), (REFUSED if refusal else EXACT, 1))
+            # A shadow does not know the task, so it can give another reason.
+            has_reason = daemon == "shadow" or (refusal or "") in said
+            if (outcome, edits) != expected or not has_reason:
+                wrong.append(f"{command}: {edits} edits, {outcome}: {said}")
         assert not wrong, "\n".join(wrong)
 
-    assert not run(scenario, "cfsgate", 1, qdevice=False)
+    assert not run(scenario, daemon, 1, qdevice=False)
 
 
+@on_both
 @pytest.mark.seconds(3000)
-def test_an_undo_restores_the_api_responses_and_the_disks_or_refuses():
-    undo_each(pve_operations.OPERATIONS, pve_operations.PATHS)
+def test_an_undo_restores_the_api_responses_and_the_disks_or_refuses(daemon):
+    undo_each(daemon, pve_operations.OPERATIONS, pve_operations.PATHS)
+
+
+@on_both
+def test_operations_with_many_saves(daemon):
+    undo_each(daemon, pve_operations.MANY_SAVES, pve_operations.MANY_SAVES_PATHS,
+              pve_operations.MANY_SAVES_SETUP)
 
 
 @pytest.mark.needs(prerequisites.proxmox_notifications)
 def test_an_undo_restores_the_notification_settings_and_their_secrets():
-    undo_each(pve_operations.NOTIFICATION_OPERATIONS, pve_operations.NOTIFICATION_PATHS)
+    undo_each("cfsgate", pve_operations.NOTIFICATION_OPERATIONS, pve_operations.NOTIFICATION_PATHS)
+
+
+# Ten clients of two users. Each request has a unique value, and a body that follows its header.
+# Also on pmxcfs, a worker fails some overlapping requests with "user name not set".
+PARALLEL_REQUESTS = r"""
+pveum user add lee@pve --password test-password
+pveum acl modify / --users lee@pve --roles Administrator
+cp /run/web-headers /run/headers0
+login lee@pve test-password
+cp /run/web-headers /run/headers1
+for client in {0..9}; do
+    echo 'memory: 32' >/etc/pve/qemu-server/10$client.conf
+    printf 'arch: amd64\nostype: unmanaged\nrootfs: /run/template\n' >/etc/pve/lxc/20$client.conf
+done
+for client in {0..9}; do
+    number=0
+    for path in nodes/n1/{qemu/10,lxc/20}$client/config{,} cluster/options nodes/n1/config \
+                nodes/n1/{lxc/20,qemu/10}$client/config; do
+        curl -sSk --fail --retry 30 --retry-delay 1 -H @/run/headers$((client % 2)) -X PUT \
+            -d "description=request-$client-$((++number))-$(printf %03000d 0)" \
+            https://127.0.0.1:8006/api2/json/$path
+    done &
+    clients+=($!)
+done
+for client in "${clients[@]}"; do wait "$client"; done
+"""
+
+
+@on_both
+def test_no_edit_contains_two_requests(daemon):
+    def requests_in(entry):
+        text = base64.b64decode((entry["after"] or {}).get("data", ""))
+        return re.findall(r"request-\d-\d", text.decode("latin-1"))
+
+    def scenario(pve):
+        node = pve[1]
+        node.sh(STAND_INS + pve_operations.SETUP + PARALLEL_REQUESTS)
+        # A worker can take a request for that of the user whose header it has read last.
+        logged = {request: user for user, request in re.findall(
+            r"<(\S+)> update VM \d+: -description (request-\d-\d)",
+            node.log("system", last=1 << 24))}
+        assert len(logged) == 30 and set(logged.values()) == {"kim@pve", "lee@pve"}
+        seen = []
+        for entries in edits_after(node, 0, "-p", "-n", "1000").values():
+            requests = [request for entry in entries for request in requests_in(entry)]
+            assert len(requests) <= 1, requests
+            seen += requests
+            if requests and daemon == "cfsgate":
+                assert entries[0]["by"].get("user") == logged.get(requests[0]), requests
+        # Two requests in one edit of a file would hide the first one's value.
+        assert len(seen) == len(set(seen)) == 80
+
+    assert not run(scenario, daemon, 1, qdevice=False)
 
 
 def test_an_ha_guest():

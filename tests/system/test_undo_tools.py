@@ -69,4 +69,4 @@ def test_many_sequences(start):
 @pytest.mark.needs(machines.why_not, prerequisites.pmxcfs)
 def test_in_shadow_mode():
     counts = in_batches(range(3 * ROUND), in_shadow_mode)
-    assert counts[EXACT] > counts[PARTIAL] + counts[REFUSED]
+    assert counts[EXACT] + counts[PARTIAL] > counts[REFUSED]

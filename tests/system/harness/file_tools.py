@@ -24,6 +24,7 @@ class Tool:
     setup: str = ":"
     is_several: bool = False
     may_ask: bool = False
+    writes_each_line: bool = False
 
 
 TOOLS = [
@@ -44,7 +45,7 @@ TOOLS = [
     Tool('sed -n "w f" $W/new'),
     Tool("perl -pi -e s/^/p/ f"),
     Tool("perl -pi.bak -e s/^/p/ f"),
-    Tool("""awk '{ print >"f"; fflush("f") }' $W/new"""),
+    Tool("""awk '{ print >"f"; fflush("f") }' $W/new""", writes_each_line=True),
     Tool(f"""{PYTHON} -c 'open("f", "w").write(open(0).read())' <$W/new"""),
     Tool(f"""{PYTHON} -c 'import os; t = open("t", "w"); t.write(open(0).read()); t.close()
 os.replace("t", "f")' <$W/new"""),
@@ -66,7 +67,7 @@ with zipfile.ZipFile(sys.argv[1], "w") as z: z.writestr("f", open(0).read())' $W
          f"(cd $W; {GIT} --work-tree=. add f)"),
     Tool("patch -s f $W/patch", "diff -u f $W/new >$W/patch"),
     Tool("openssl base64 -in $W/new -out f"),
-    Tool('while read -r line; do echo "$line"; done <$W/new >f'),
+    Tool('while read -r line; do echo "$line"; done <$W/new >f', writes_each_line=True),
     Tool("{ echo head; cat $W/new; echo tail; } >f"),
     Tool("cp $W/new f.new; mv f.new f", is_several=True),
     Tool("cp $W/new f.tmp.$$; mv f.tmp.$$ f"),
@@ -110,11 +111,14 @@ def state_of(tree):
             for path, content in undo_oracle.read_tree(tree).items()}
 
 
-def script_of(seed, directory, tools, choose):
+def script_of(seed, directory, tools, choose, is_marked):
     whole, each = PARENTS[choose.choice(sorted(PARENTS))]
     lines = ["for x in a b f; do echo first >$x.tmp.1; mv $x.tmp.1 $x; done"]
     for number, tool in enumerate(tools):
         count = choose.choices((2, 30, 300, 1500), (8, 8, 3, 1))[0]
+        if tool.writes_each_line and not is_marked:
+            # A longer burst can overwrite pmxcfs's WAL before the shadow has read it: a gap.
+            count = min(count, 30)
         lines += [f"seq -f '{number} {seed} line %g' {count} >$W/new", tool.setup,
                   each.format(tool.command, quoted=shlex.quote(tool.command))]
     lines[-1:] = [PRINT_STATE, lines[-1], PRINT_STATE]
@@ -138,7 +142,7 @@ def run_sequences(seeds, tree, sh, undo, mount=None, is_marked=True, pauses=Fals
         name, tool = f"d{seed}", tools[-1]
         path = f"{name}/f"
         rest = state_of(tree)
-        output = sh(script_of(seed, f"{mount or tree}/{name}", tools, choose))
+        output = sh(script_of(seed, f"{mount or tree}/{name}", tools, choose, is_marked))
         earlier, later = (rest | state for state in states_in(output, name))
         assert earlier.get(path) != later.get(path), f"{tool} has changed nothing"
 

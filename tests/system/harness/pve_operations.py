@@ -15,6 +15,7 @@ login kim@pve test-password
 VM = "/nodes/n1/qemu/100"
 CONTAINER = "/nodes/n1/lxc/200"
 DISK = "shared:0.001,format=qcow2,aio=threads"
+MAC = "BC:24:11:00:00:01"
 # Each with the name of the refusal that its undo must give.
 OPERATIONS = [(command, refusal and f"--allow {refusal}") for command, refusal in [
     (f"qm create 100 --name web {EMULATED} --virtio0 {DISK}", "storage"),
@@ -106,6 +107,48 @@ PATHS = [f"{guest}/{part}" for guest in (VM, CONTAINER)
         "backup", "options", "firewall/groups", "firewall/ipset", "firewall/aliases",
         "firewall/rules", "sdn/zones", "sdn/vnets", "sdn/vnets/net1/subnets", "ha/resources",
         "ha/rules"))]
+
+# Proxmox VE takes container 200 for running, because a process has its command socket. pvestatd
+# does not report that to cfsgate, which would refuse to change its network.
+MANY_SAVES_SETUP = f"""
+web POST /cluster/sdn/zones zone=lab type=simple ipam=pve dhcp=dnsmasq
+web POST /cluster/sdn/vnets vnet=net1 zone=lab
+web POST /cluster/sdn/vnets/net1/subnets type=subnet subnet=198.51.100.0/24 \\
+    dhcp-range=start-address=198.51.100.10,end-address=198.51.100.99
+perl -MPVE::Network::SDN -e 'PVE::Cluster::cfs_update(); PVE::Network::SDN::commit_config()'
+for vmid in 100 101; do
+    web POST /nodes/n1/qemu vmid=$vmid memory=32
+    web POST /nodes/n1/storage/shared/content vmid=$vmid filename=vm-$vmid-disk-0.raw size=1M
+done
+truncate -s 1M /run/import.raw
+mount -t tmpfs tmpfs /sys/class/net  # it showed the machine's devices, not the node's
+mkdir /sys/class/net/vmbr0
+echo 1500 >/sys/class/net/vmbr0/mtu
+for vmid in 200 201; do
+    pct create $vmid local:vztmpl/empty.tar.gz --ostype unmanaged --arch amd64 --unprivileged 0 \\
+        --rootfs shared:0 --net0 name=eth0,bridge=vmbr0,hwaddr={MAC},ip=192.0.2.10/24
+done
+setsid python3 -c 'import signal, socket
+s = socket.socket(socket.AF_UNIX); s.bind("\\0/var/lib/lxc/200/command"); s.listen(); signal.pause()
+' &>/dev/null </dev/null &
+rm /usr/bin/lxc-info /usr/bin/lxc-attach
+printf '#!/bin/sh\\necho PID: %s\\n' $! >/usr/bin/lxc-info
+chmod +x /usr/bin/lxc-info
+ln -s true /usr/bin/lxc-attach
+"""
+IMPORTED = "shared:0,import-from=/run/import.raw"
+# Each saves several times under its guests' locks.
+MANY_SAVES = [(command, refusal and f"--allow {refusal}") for command, refusal in [
+    (f"web PUT {CONTAINER}/config net0=name=eth0,bridge=vmbr0,hwaddr={MAC},ip=192.0.2.99/24", None),
+    (f"web PUT {VM}/config net0=virtio,bridge=net1", None),
+    (f"web PUT {VM}/config delete=net0", None),
+    ("qm disk rescan", "storage"),
+    (f"web PUT {VM}/config delete=unused0 cores=2 name=www", "storage"),
+    (f"qm set 100 --scsi0 {IMPORTED} --scsi1 {IMPORTED}", "storage"),
+    ("web POST /nodes/n1/lxc/201/clone newid=202 full=1", "task"),
+]]
+MANY_SAVES_PATHS = [f"{VM}/pending", f"{CONTAINER}/pending", "/nodes/n1/qemu/101/config",
+                    "/nodes/n1/lxc/202/config", "/cluster/sdn/ipams/pve/status"]
 
 ENDPOINTS = "/cluster/notifications/endpoints"
 MATCHERS = "/cluster/notifications/matchers"
