@@ -211,7 +211,7 @@ Status Follower::attach() {
 Status Follower::record(const std::set<InodeNumber>& candidates) {
     const std::uint32_t now = system_wall_clock()();
     const Replay replay =
-        CFSGATE_TRY(replay_transaction(store_, database_->copy(), candidates, now, own_removal_));
+        CFSGATE_TRY(replay_transaction(store_, database_->copy(), candidates, now, own_change_));
     if (replay.result == Replay::Result::Recorded) {
         tally_.add_change();
         if (observer_) observer_(replay.changes);
@@ -242,9 +242,9 @@ Status Follower::adopt(store::ConfigDb tree, const std::string& from) {
     return {};
 }
 
-void Follower::announce_removal(std::string path) {
+void Follower::announce(std::optional<AnnouncedChange> change) {
     const MutexLock lock(mutex_);
-    own_removal_ = std::move(path);
+    own_change_ = std::move(change);
 }
 
 }  // namespace cfsgate::gateway::shadow

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "gateway/shadow/replay.h"
 #include "gateway/shadow/tally.h"
 #include "replication/sequencer.h"
 #include "store/base/worker.h"
@@ -41,8 +42,8 @@ public:
     Status catch_up() CFSGATE_EXCLUDES(mutex_);
     /// Counts a gap that the caller has noticed, and makes the next catch_up() attach again.
     void report_gap(const std::string& evidence) CFSGATE_EXCLUDES(mutex_);
-    /// The path that the shadow itself is deleting, which is no part of an accident; empty for none.
-    void announce_removal(std::string path) CFSGATE_EXCLUDES(mutex_);
+    /// The change that the shadow is about to make, or none once it is recorded.
+    void announce(std::optional<AnnouncedChange> change) CFSGATE_EXCLUDES(mutex_);
     responses::Shadow status() const { return tally_.read(); }
 
 private:
@@ -61,7 +62,7 @@ private:
     Mutex mutex_;
     std::unique_ptr<store::LiveDatabase> database_ CFSGATE_GUARDED_BY(mutex_);  ///< null: detached
     std::string detached_because_ CFSGATE_GUARDED_BY(mutex_) = "the shadow was not running";
-    std::string own_removal_ CFSGATE_GUARDED_BY(mutex_);
+    std::optional<AnnouncedChange> own_change_ CFSGATE_GUARDED_BY(mutex_);
     Status last_result_ CFSGATE_GUARDED_BY(mutex_);
     Clock::time_point next_attempt_ CFSGATE_GUARDED_BY(mutex_);
     Clock::time_point next_save_ CFSGATE_GUARDED_BY(mutex_);

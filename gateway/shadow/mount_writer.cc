@@ -118,7 +118,7 @@ public:
         ++submitted_;
         writer_.post([this, submission = std::move(submission), done = std::move(done)]() mutable {
             Result<Outcome> outcome = perform(submission);
-            follower_.announce_removal("");
+            follower_.announce(std::nullopt);
             ++completed_;
             done(std::move(outcome));
         });
@@ -185,8 +185,9 @@ private:
             inode = before->resolve(subject_of(operation)).value_or(InodeNumber());
         }
         const UniqueFd root = CFSGATE_TRY(open_checked_mount(operation));
-        if (std::holds_alternative<Delete>(operation))
-            follower_.announce_removal(subject_of(operation));
+        // A file is written under a temporary name, so a write to its own name is another process's.
+        if (!std::holds_alternative<WriteFile>(operation))
+            follower_.announce(AnnouncedChange{operation, submission.shared_note});
         CFSGATE_TRY(std::visit(MountCalls(root.get()), operation));
         if (const Status recorded = follower_.catch_up(); !recorded) {
             return fail(Errno::TimedOut,

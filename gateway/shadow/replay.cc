@@ -116,11 +116,16 @@ Result<std::string> first_difference(const store::ReadView& view, const TreeHead
     return std::string(view.head() == head ? "" : "the version rows differ");
 }
 
+bool is_same_call(const Operation& one, const Operation& other) {
+    const auto path = [](const auto& operation) { return operation.path; };
+    return one.index() == other.index() && std::visit(path, one) == std::visit(path, other);
+}
+
 }  // namespace
 
 Result<Replay> replay_transaction(store::Store& store, const store::PrivateCopy& after,
                                   std::set<InodeNumber> candidates, std::uint32_t now,
-                                  const std::string& own_removal) {
+                                  const std::optional<AnnouncedChange>& own) {
     if (candidates.size() > kCandidatesMax) return Replay();
     candidates.insert(kRootInode);
     Rows rows = CFSGATE_TRY(read_pmxcfs_rows(after, candidates));
@@ -133,10 +138,16 @@ Result<Replay> replay_transaction(store::Store& store, const store::PrivateCopy&
     if (!operation && operation.error().code == Errno::NotFound) return Replay();
     if (!operation) return tl::unexpected(operation.error());
     const bool sets_time = std::holds_alternative<SetMtime>(*operation);
-    store::Applied applied = batch->apply(*operation, {head.writer, sets_time ? now : head.mtime});
+    const bool is_own = own && is_same_call(own->operation, *operation);
+    store::Store::Annotate annotate;
+    if (is_own && !own->note.empty())
+        annotate = [note = own->note](const store::ReadView&, const store::Applied&) {
+            return note;
+        };
+    store::Applied applied =
+        batch->apply(*operation, {head.writer, sets_time ? now : head.mtime}, annotate);
     if (applied.broken) return fail(applied.error, "cannot store a change");
-    const auto* const removal = std::get_if<Delete>(&*operation);
-    if (removal != nullptr && removal->path == own_removal) batch->expect_removals();
+    if (is_own) batch->expect_removals();
 
     std::set<InodeNumber> others;
     for (const store::Change& change : applied.changes) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -23,11 +24,17 @@ struct Replay {
     std::vector<store::Change> changes = {};  ///< of a recorded one
 };
 
+/// A change that the shadow itself is making through pmxcfs's mount, and its origin.
+struct AnnouncedChange {
+    Operation operation;
+    std::string note;
+};
+
 /// `after`: the database after the transaction. `candidates`: the rows that it may have changed. The
 /// store is changed only if the result is Recorded. `now` dates operations that carry no time.
-/// `own_removal`: see Follower::announce_removal().
+/// If the transaction is the change `own`, it is recorded with that note.
 Result<Replay> replay_transaction(store::Store& store, const store::PrivateCopy& after,
                                   std::set<InodeNumber> candidates, std::uint32_t now,
-                                  const std::string& own_removal);
+                                  const std::optional<AnnouncedChange>& own);
 
 }  // namespace cfsgate::gateway::shadow

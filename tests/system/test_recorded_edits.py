@@ -103,6 +103,29 @@ def test_in_shadow_mode():
         shadow.remove()
 
 
+@pytest.mark.parametrize("lock", ["snapshot", "create"])
+def test_a_restored_lock_joins_no_later_save(lock):
+    """As the shadow of another node sees three restores."""
+    shadow = Shadow()
+    writer = SqliteWriter(shadow.source)
+    try:
+        writer.prepare(dict.fromkeys(["nodes", "nodes/n1", "nodes/n1/qemu-server"],
+                                     recordings.DIRECTORY))
+        shadow.start()
+        for path, text in ((GUEST, f"cores: 1\nlock: {lock}\n"), ("user.cfg", "a\n"),
+                           (GUEST, "cores: 2\n")):
+            temporary = f"{path}.tmp.0{2 ** 31 + 7}"
+            writer.write(temporary, text.encode())
+            writer.rename(temporary, path)
+            shadow.counts()
+        edits = shadow.request("history")["edits"]
+        assert [edit["path"] for edit in edits[:3]] == [GUEST, "user.cfg", GUEST]
+        assert len({edit["version"] for edit in edits[:3]}) == 3
+    finally:
+        writer.kill()
+        shadow.remove()
+
+
 def test_a_slow_rewrite_in_shadow_mode_has_two_readings():
     shadow = Shadow()
     writer = SqliteWriter(shadow.source)

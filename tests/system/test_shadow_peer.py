@@ -169,6 +169,20 @@ def test_100_saves_a_second_leave_no_gap():
             assert counts["changes"] >= 6000
 
 
+@pytest.mark.parametrize("mistake", ["rm a b c", "cp a d; cp a e; cp a f"])
+def test_undo_does_not_offer_to_reverse_its_own_repair(mistake):
+    with pmxcfs_cluster() as ring:
+        for directory in ("priv/lock", "files"):
+            os.makedirs(f"{ring[1].tree}/{directory}")
+        for name in "abc":
+            cfs.write(f"{ring[1].tree}/files/{name}", b"old\n")
+        shadow = NodeShadow(ring[1])
+        ring[1].exec("sh", "-ec", f"cd /etc/pve/files; {mistake}", check=True)
+        offered = shadow.client("undo", "files").stderr.partition("--edit ")[2].split()[0]
+        assert shadow.client("undo", "--edit", offered).stderr == ""
+        assert sorted(os.listdir(f"{ring[1].tree}/files")) == ["a", "b", "c"]
+
+
 @pytest.mark.seconds(300)
 def test_undo_restore_and_try_write_through_pmxcfs():
     with pmxcfs_cluster() as ring:

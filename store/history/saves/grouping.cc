@@ -28,6 +28,7 @@ constexpr std::int64_t kPendingSeconds = 600;
 constexpr std::int64_t kSlowWriterSeconds = 3600;
 /// Buffered output reaches a file in multiples of this size.
 constexpr std::uint32_t kStdioBufferBytes = 4096;
+constexpr std::uint32_t kLinuxPidMax = 1U << 22U;
 
 std::int64_t seconds_between(const Save& one, const Save& other) {
     return std::abs(std::int64_t{other.stamp.time} - one.stamp.time);
@@ -46,6 +47,10 @@ bool is_replacement(const Save& save) {
     return save.hints.writer_pid != 0 ||
            (save.after->size > 0 && (!save.before || save.before->inode != save.after->inode));
 }
+
+/// The temporary file of a restore ends in a number that is no PID, and is the same each time. A lock
+/// in the restored content belongs to no running operation.
+bool is_restored(const Save& save) { return save.hints.writer_pid > kLinuxPidMax; }
 
 bool is_in_place(const Save& save) {
     return save.after && save.other_path.empty() && !is_replacement(save);
@@ -298,6 +303,11 @@ private:
     void follow_guest_lock(const DigestedSave& save) {
         const auto vmid = guest_of(save.path);
         if (!vmid) return;
+        if (is_restored(save) && save.after_facts.lock != save.before_facts.lock &&
+            !save.after_facts.lock.empty()) {
+            guest_locks_.erase(*vmid);
+            return;
+        }
         const std::string_view held = save.before_facts.lock;
         const std::string_view left = save.after_facts.lock;
         const auto setter = guest_locks_.find(*vmid);
@@ -341,7 +351,7 @@ private:
     /// Only tasks and commands remove a guest's lock or keep it themselves, so all saves with their PID
     /// are one operation.
     void follow_inferred_task(const DigestedSave& save) {
-        if (is_marked(save) || save.hints.writer_pid == 0) return;
+        if (is_marked(save) || save.hints.writer_pid == 0 || is_restored(save)) return;
         const Writer writer{save.stamp.node, save.hints.writer_pid};
         const auto task = tasks_.find(writer);
         if (task != tasks_.end() &&
