@@ -10,6 +10,7 @@
 #include "gateway/queries/queries.h"
 #include "store/base/display.h"
 #include "store/config_db/config_db.h"
+#include "store/config_db/wal.h"
 #include "store/files/file_io.h"
 #include "store/model/cluster_id.h"
 #include "store/model/path_rules.h"
@@ -48,6 +49,32 @@ Status require_same_installation(const SourceTree& source, const store::Backup& 
                                     " instead of " + ours + "; use --foreign to accept it");
 }
 
+/// SQLite silently ignores the rest of a log that was cut, and so yields an older state.
+Status check_copied_wal(const std::string& wal) {
+    constexpr std::uint64_t kHeaderBytes = 32;
+    constexpr std::uint64_t kFrameHeaderBytes = 24;
+    constexpr std::size_t kPageSizeOffset = 8;
+    const std::uint64_t bytes = store::file_bytes(wal);
+    if (bytes == 0) {
+        report({kOk, "note: " + wal +
+                         " is missing or empty; if the database was copied while pmxcfs ran, it "
+                         "lacks the latest changes"});
+        return {};
+    }
+    const std::string header = CFSGATE_TRY(store::read_file(wal, kHeaderBytes));
+    const std::uint64_t excess =
+        header.size() < kHeaderBytes
+            ? bytes
+            : (bytes - kHeaderBytes) %
+                  (kFrameHeaderBytes + store::big_endian_at(header, kPageSizeOffset));
+    if (excess == 0) return {};
+    return fail(Errno::Invalid,
+                wal +
+                    " is incomplete, so the database may lack many changes; copy both files again, "
+                    "or to use the state before the cut, truncate the copy of the log to " +
+                    std::to_string(bytes - excess) + " bytes");
+}
+
 Result<SourceTree> open_database_source(const std::string& file) {
     store::ConfigDb database = CFSGATE_TRY(store::read_config_db(file));
     if (database.entries.empty()) {
@@ -56,6 +83,7 @@ Result<SourceTree> open_database_source(const std::string& file) {
                                         "its write-ahead log must be in " +
                                         file + "-wal");
     }
+    CFSGATE_TRY(check_copied_wal(file + "-wal"));
     store::MemoryTree tree(database.head);
     std::uint32_t newest = 0;
     for (Entry& entry : database.entries) {

@@ -187,6 +187,12 @@ def test_a_copy_of_a_database_is_read_with_its_wal_and_not_changed(make_daemon, 
     assert daemon.get("f") == b"new" and run("show", *source, "f") == "new"
     assert entries(copy) == before
 
+    os.truncate(copy / "config.db-wal", 1000)
+    cut = daemon.client("restore", *source, "f", check=False)
+    assert cut.returncode == 1 and "to 32 bytes" in cut.stderr and daemon.get("f") == b"new"
+    os.unlink(copy / "config.db-wal")
+    assert "lacks the latest changes" in daemon.client("restore", *source, "f").stderr
+
 
 def test_an_unusable_database_or_directory_changes_nothing(make_daemon, tmp_path):
     daemon = make_daemon().start()
