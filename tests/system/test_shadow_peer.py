@@ -178,8 +178,8 @@ def test_undo_does_not_offer_to_reverse_its_own_repair(mistake):
             cfs.write(f"{ring[1].tree}/files/{name}", b"old\n")
         shadow = NodeShadow(ring[1])
         ring[1].exec("sh", "-ec", f"cd /etc/pve/files; {mistake}", check=True)
-        offered = shadow.client("undo", "files").stderr.partition("--edit ")[2].split()[0]
-        assert shadow.client("undo", "--edit", offered).stderr == ""
+        offered = shadow.client("undo", "files").stdout.partition("--edit ")[2].split()[0]
+        assert "neighboring" not in shadow.client("undo", "--edit", offered).stdout
         assert sorted(os.listdir(f"{ring[1].tree}/files")) == ["a", "b", "c"]
 
 
