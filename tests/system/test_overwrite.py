@@ -119,8 +119,13 @@ def changes_by_a_late_write(daemon, others):
     time.sleep(0.05)  # longer than a shell may take
     writing.append(threading.Thread(target=os.write, args=(other, b"new")))
     writing[-1].start()
-    time.sleep(0.02)
-    os.kill(daemon.pid, signal.SIGCONT)
+    try:
+        # This shows the arguments only while the thread is blocked in the call.
+        call = f"/proc/self/task/{writing[-1].native_id}/syscall"
+        cfs.wait_for(lambda: cfs.read(call).split()[1:2] == [b"%#x" % other], "the write is queued")
+        time.sleep(0.02)
+    finally:
+        os.kill(daemon.pid, signal.SIGCONT)
     for thread in writing:
         thread.join()
     in_time = in_time and time.monotonic() - start < 0.4  # the daemon waits for half a second at most
