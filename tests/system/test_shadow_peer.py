@@ -183,6 +183,21 @@ def test_undo_does_not_offer_to_reverse_its_own_repair(mistake):
         assert sorted(os.listdir(f"{ring[1].tree}/files")) == ["a", "b", "c"]
 
 
+def test_an_append_directly_after_an_undo_is_its_own_edit():
+    with pmxcfs_cluster() as ring:
+        os.makedirs(f"{ring[1].tree}/priv/lock")
+        path = f"{ring[1].tree}/file"
+        cfs.write(path, b"old\n")
+        os.utime(path, (1000, 1000))  # undo then ends by setting the time, which is a save in place
+        shadow = NodeShadow(ring[1])
+        os.unlink(path)
+        shadow.client("undo", "file")
+        with open(path, "ab") as file:
+            file.write(b"new\n")
+        shadow.client("undo", "file")
+        assert cfs.read(path) == b"old\n"
+
+
 @pytest.mark.seconds(300)
 def test_undo_restore_and_try_write_through_pmxcfs():
     with pmxcfs_cluster() as ring:

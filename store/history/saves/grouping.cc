@@ -61,6 +61,7 @@ bool may_be_one_writer(const Save& one, const Save& other) {
     const Origin& first = one.origin;
     const Origin& second = other.origin;
     if (one.stamp.node != other.stamp.node) return false;
+    if ((first.door == Door::Command) != (second.door == Door::Command)) return false;
     if (is_marked(one) && is_marked(other)) return first.mark.process == second.mark.process;
     if (one.hints.writer_pid != 0 && other.hints.writer_pid != 0)
         return one.hints.writer_pid == other.hints.writer_pid;
