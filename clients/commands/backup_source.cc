@@ -72,7 +72,9 @@ Status check_copied_wal(const std::string& wal) {
                 wal +
                     " is incomplete, so the database may lack many changes; copy both files again, "
                     "or to use the state before the cut, truncate the copy of the log to " +
-                    std::to_string(bytes - excess) + " bytes");
+                    std::to_string(bytes - excess) +
+                    " bytes and review it with diff --from: a file that was being written can be "
+                    "empty or partial");
 }
 
 Result<SourceTree> open_database_source(const std::string& file) {
