@@ -14,6 +14,8 @@ pytestmark = [pytest.mark.lane("cluster"),
 SEPARATOR = "--- exit code "
 # History names the user who has logged in.
 SETUP = """set -e
+# A demonstration that runs on the host would stay in this namespace's mount table.
+if grep -q ' /run/cfsgate-demo ' /proc/self/mountinfo; then umount -cil /run/cfsgate-demo; fi
 mount -t tmpfs -o mode=755 run /run
 mount -t tmpfs -o mode=755 lib /var/lib
 ip link set lo up
