@@ -219,7 +219,7 @@ private:
     Sequence start_ = cursor_.position();
     EditQuery query_;  ///< of the edits that were not found yet
     std::optional<Sequence> record_;
-    /// Only for the first matches. Each pass starts anew, so a long listing would take quadratic time.
+    /// Only for the first matches. Each pass restarts, so a long listing would take quadratic time.
     bool is_narrow_;
     bool is_thorough_ = false;
     bool is_at_end_ = false;
