@@ -6,7 +6,8 @@ from cluster import cluster_lab
 from harness import pve_cluster
 from harness.pve_comparison import compare
 
-pytestmark = [pytest.mark.proxmox, pytest.mark.needs(*pve_cluster.NEEDS), pytest.mark.seconds(900)]
+pytestmark = [pytest.mark.proxmox, pytest.mark.needs(*pve_cluster.NEEDS), pytest.mark.seconds(900),
+              pytest.mark.separately, pytest.mark.lane("cluster")]
 
 KEYS = "priv/authorized_keys"
 

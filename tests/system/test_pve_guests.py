@@ -6,7 +6,8 @@ from harness import pve_cluster
 from harness.pve_cluster import await_lrm_rounds, boot_with_ha
 from harness.pve_comparison import compare
 
-pytestmark = [pytest.mark.proxmox, pytest.mark.needs(*pve_cluster.NEEDS), pytest.mark.seconds(1500)]
+pytestmark = [pytest.mark.proxmox, pytest.mark.needs(*pve_cluster.NEEDS), pytest.mark.seconds(1500),
+              pytest.mark.separately, pytest.mark.lane("cluster")]
 
 # Migrates a VM to n2, and is killed with its helpers before or after a call of the named function.
 KILLED_MIGRATION = r"""

@@ -10,7 +10,8 @@ from harness import pve_cluster
 from harness.pve_cluster import await_lrm_rounds, boot_with_ha
 from harness.pve_comparison import EndsWorse, compare, reports_doubled_guests
 
-pytestmark = [pytest.mark.proxmox, pytest.mark.needs(*pve_cluster.NEEDS), pytest.mark.seconds(1800)]
+pytestmark = [pytest.mark.proxmox, pytest.mark.needs(*pve_cluster.NEEDS), pytest.mark.seconds(1800),
+              pytest.mark.separately, pytest.mark.lane("timers")]
 
 ROUNDS_UNTIL_FENCED = 17  # longer than the lock timeout and the watchdog
 ROUNDS_OF_WATCHDOG = 7

@@ -15,7 +15,8 @@ from harness.pve_comparison import run
 from harness.recorded_operations import FUNCTIONS, STAND_INS
 from harness.undo_oracle import EXACT, PARTIAL, REFUSED, STOPPED
 
-pytestmark = [pytest.mark.proxmox, pytest.mark.needs(*pve_cluster.NEEDS), pytest.mark.seconds(1200)]
+pytestmark = [pytest.mark.proxmox, pytest.mark.needs(*pve_cluster.NEEDS), pytest.mark.seconds(1200),
+              pytest.mark.separately, pytest.mark.lane("cluster")]
 
 
 def configuration(node, vmid=100):

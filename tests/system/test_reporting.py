@@ -74,6 +74,20 @@ def project(tmp_path, monkeypatch):
     return Project(tmp_path / "project")
 
 
+def test_a_separate_test_runs_once_and_has_its_own_result(project):
+    code, rows = project.run("""
+        def test_with_its_file(): pass
+        @pytest.mark.separately
+        @pytest.mark.lane("background")
+        @pytest.mark.parametrize("word", ["good", "--not good"])
+        def test_slow(word): assert (word, os.nice(0)) == ("good", 19)
+    """)
+    assert (code, rows["default"]) == (1, (2, 1, 0, 0, 0))
+    assert project.started() == {"system.sample", "system.sample.slow_good",
+                                 "system.sample.slow_not_good"}
+    assert "failed: system.sample.slow_not_good" in project.output
+
+
 def test_other_tiers_are_counted_as_not_run(project):
     tests = """
         def test_default(): pass

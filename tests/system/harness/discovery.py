@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Collects the system tests and registers them with CTest, one entry per file, tier and build.
 
+A test with the marker `separately` is an entry of its own.
+
 CTest runs this before each run (ctest.cmake.in). It writes two files to BUILD/Testing:
 system-tests.cmake has the entries of the selected tiers, and system-tests.json lists the entries of
 all tiers, so that the summary can count what did not run.
@@ -10,6 +12,7 @@ import collections
 import dataclasses
 import json
 import os
+import re
 import sys
 
 import pytest
@@ -17,18 +20,27 @@ import pytest
 import cfs
 from harness import tiers
 
-SLOTS = {"host": 9, "guest": 1}
+SLOTS = {"host": 9, "guest": 1, "background": 2}
 # The slots that a file of each lane takes while it runs.
 LANES = {
     "machine": {"host": 3},  # CPU-bound
     "cluster": {"host": 2},  # mostly waits for corosync or systemd
+    "timers": {"host": 1},  # waits for minutes at a time, as for HA's timeouts
     "guest": {"guest": 1},  # boots a user-mode kernel
-    "alone": SLOTS,  # measures time
+    "background": {"background": 1},  # only computes, at the lowest priority
+    "alone": {"host": 9, "guest": 1},  # measures time
 }
 # For fixtures, and for all tests of a file that have no limit of their own.
 FILE_SECONDS = 900
 SANITIZER_TIERS = {"asan": "ci", "tsan": "long"}
 SLOWDOWN = 3  # of a guest kernel or a sanitizer
+
+
+def own_name(item):
+    """The end of the name of a test's own entry, or an empty string if it runs with its file."""
+    if not item.get_closest_marker("separately"):
+        return ""
+    return "." + re.sub(r"\W+", "_", item.name.removeprefix("test_")).strip("_")
 
 
 @dataclasses.dataclass
@@ -60,11 +72,19 @@ class Entry:
         seconds = FILE_SECONDS + sum(limit.args[0] for limit in limits if limit)
         return int(seconds * (SLOWDOWN if self.sanitized or self.lane() == "guest" else 1))
 
+    def selection(self):
+        first = self.items[0]
+        if own_name(first):
+            return [f"{item.path}::{item.name}" for item in self.items]
+        return ["-m", "not separately", str(first.path)]
+
     def cmake(self, results):
         first = self.items[0]
         command = [sys.executable, "-m", "pytest", "-q", "-rfEx", "-p", "no:cacheprovider",
                    f"--junitxml={results}/{self.name}.xml", f"--tier={tiers.tier_of(first)}",
-                   str(first.path)]
+                   *self.selection()]
+        if self.lane() == "background":
+            command = ["nice", "-n", "19", *command]
         properties = {
             "ENVIRONMENT": f"CFSGATE_BUILD={self.build};PYTHONDONTWRITEBYTECODE=1",
             "LABELS": "system",
@@ -102,9 +122,10 @@ def collect():
 def entries_of(items, build, with_sanitizers):
     groups = collections.defaultdict(list)
     for item in items:
-        groups[item.path.stem.removeprefix("test_"), tiers.tier_of(item)].append(item)
-    for (stem, tier), group in groups.items():
-        name = f"system.{stem}" + ("" if tier == tiers.DEFAULT else f".{tier}")
+        stem = item.path.stem.removeprefix("test_")
+        groups[stem, tiers.tier_of(item), own_name(item)].append(item)
+    for (stem, tier, own), group in groups.items():
+        name = f"system.{stem}" + ("" if tier == tiers.DEFAULT else f".{tier}") + own
         plain = Entry(name, tier, build, group, sanitized=False)
         marker = group[0].get_closest_marker("sanitizers")
         if with_sanitizers and marker:

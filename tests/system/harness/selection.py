@@ -13,6 +13,7 @@ MARKERS = {
     "needs(check, ...)": "a prerequisite; each check returns what is missing, or None",
     "seconds(n)": "the time limit of the test",
     "lane(name)": "what the file may run alongside; see harness/discovery.py",
+    "separately": "the test is a CTest entry of its own",
     "sanitizers(preset, ...)": "the file runs against these sanitizer builds",
     "without_sanitizers(reason)": "the test does not apply to a sanitizer build",
 }
