@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Programs and packages of released commits, built from the Git history."""
+import contextlib
+import fcntl
 import os
 import pathlib
 import shutil
@@ -48,11 +50,20 @@ def missing_fourth():
     return missing_source(FOURTH)
 
 
-def _configure(commit):
-    """Unpacks and configures the release below the build under test. Returns both directories."""
+@contextlib.contextmanager
+def _locked(commit):
+    """The release's directory below the build under test. Tests that run at once share it."""
     base = pathlib.Path(cfs.build_directory(), "released", commit).absolute()
+    base.mkdir(parents=True, exist_ok=True)
+    with open(base / "lock", "wb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield base
+
+
+def _configure(commit, base):
+    """Unpacks and configures the release. Returns the directories of its source and its build."""
     source, build = base / "source", base / "build"
-    source.mkdir(parents=True, exist_ok=True)
+    source.mkdir(exist_ok=True)
     # The files get the commit's time, so unpacking them again does not cause a rebuild.
     _git("archive", "--output", base / "source.tar", commit, check=True)
     cfs.run("tar", "-xf", base / "source.tar", "-C", source, check=True)
@@ -76,17 +87,22 @@ def client(commit=LATEST):
 def _program(commit, directory, name):
     build = os.environ.get(VARIABLE) if commit == LATEST else None
     if not build:
-        _, build = _configure(commit)
-        cfs.run("cmake", "--build", build, "--target", name,
-                "--parallel", len(os.sched_getaffinity(0)), check=True, timeout=BUILD_SECONDS)
+        with _locked(commit) as base:
+            _, build = _configure(commit, base)
+            cfs.run("cmake", "--build", build, "--target", name,
+                    "--parallel", len(os.sched_getaffinity(0)), check=True, timeout=BUILD_SECONDS)
     return os.path.abspath(f"{build}/{directory}/{name}")
 
 
 def package(commit):
     """The path of the release's package cfsgate."""
-    source, build = _configure(commit)
-    cfs.run(source / "scripts/package", "--build", build, check=True, timeout=BUILD_SECONDS)
-    return packages.find("cfsgate", build / "packages")
+    with _locked(commit) as base:
+        # Packaging again would replace the files that another test is installing.
+        if not (base / "packaged").exists():
+            source, build = _configure(commit, base)
+            cfs.run(source / "scripts/package", "--build", build, check=True, timeout=BUILD_SECONDS)
+            (base / "packaged").touch()
+    return packages.find("cfsgate", base / "build/packages")
 
 
 def latest_packages():
