@@ -47,7 +47,7 @@ set_tests_properties(check.layers check.layers_self_test check.try check.try_sel
 # CPU time. `scripts/test --changed` sets CFSGATE_LINT_SINCE.
 function(cfsgate_background_job name label cost command)
   add_test(NAME ${name} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} COMMAND nice -n 19 sh -c "${command}")
-  set_tests_properties(${name} PROPERTIES TIMEOUT 3600 LABELS ${label} RESOURCE_LOCK compiler COST ${cost}
+  set_tests_properties(${name} PROPERTIES TIMEOUT 14400 LABELS ${label} RESOURCE_LOCK compiler COST ${cost}
     ENVIRONMENT GLIBC_TUNABLES=glibc.malloc.hugetlb=1)
   if(label STREQUAL "build")
     set_tests_properties(${name} PROPERTIES FIXTURES_SETUP ${name})

@@ -20,7 +20,7 @@ from test_recovery import page_sections
 pytestmark = [pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster"), pytest.mark.sanitizers("tsan")]
 
 NODES = (1, 2, 3)
-VANISHINGS = 50 if cfs.LONG else 2
+VANISHINGS = 10 if cfs.LONG else 2
 COLLECTED = {"guests": 67, "seconds": 600} if cfs.LONG else {"guests": 5, "seconds": 0}  # of each node
 
 

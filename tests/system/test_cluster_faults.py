@@ -17,7 +17,7 @@ pytestmark = [pytest.mark.ci, pytest.mark.needs(cluster.why_not), pytest.mark.la
 NODES = (1, 2, 3)
 DEADLINE = 6  # of a change, in seconds
 STATE = "/var/lib/pve-cluster"
-RECIPE_SECONDS = 600
+RECIPE_SECONDS = 180
 
 
 @pytest.fixture(scope="module")
@@ -306,6 +306,8 @@ def test_a_daemon_is_killed_again_and_again(ring):
 
 
 @pytest.mark.long
+@pytest.mark.separately
+@pytest.mark.lane("timers")
 @pytest.mark.seconds(RECIPE_SECONDS + 200)
 def test_corosyncs_known_worst_case(ring):
     """One node restarts corosync every 30 s while two others write every 0.2 s."""

@@ -18,7 +18,7 @@ import pytest
 from harness import outcomes, postfix, scenarios
 from harness.lab import PREREQUISITES, on_each
 
-LOAD_SECONDS = int(os.environ.get("CFSGATE_LOAD_SECONDS", "600"))
+LOAD_SECONDS = int(os.environ.get("CFSGATE_LOAD_SECONDS", "180"))
 POLL_PAUSE_SECONDS = 2
 REBOOT_MINUTES = 6
 

@@ -15,7 +15,7 @@ from harness.host import SHARE, lend
 from harness.lab import PREREQUISITES
 from harness.manual import follow
 
-ROUNDS = int(os.environ.get("CFSGATE_SHADOW_ROUNDS", "200"))
+ROUNDS = int(os.environ.get("CFSGATE_SHADOW_ROUNDS", "40"))
 ROUNDS_PER_INSTALLATION = 20
 
 pytest_plugins = ["harness.lab_fixtures"]

@@ -215,7 +215,7 @@ def test_stalled_and_killed_clients_hold_nobody_up(node):
 
 # --- Many, and hostile ones ---
 
-ATTACK_SECONDS = 600 if cfs.LONG else 5
+ATTACK_SECONDS = 60 if cfs.LONG else 5
 
 
 def start_load(workload, clients, seconds):

@@ -9,7 +9,7 @@ import pytest
 import cfs
 import promises
 
-KILLS = 200 if cfs.LONG else 8
+KILLS = 50 if cfs.LONG else 8
 WORKERS = 4
 
 

@@ -132,8 +132,10 @@ def test_missing_history_is_an_error(clone):
     assert done.returncode == 1 and "full history" in done.stderr
 
 
-@pytest.mark.seconds(3600)
+@pytest.mark.separately
+@pytest.mark.lane("background")
+@pytest.mark.seconds(14400)
 def test_the_deep_analysis_has_no_findings():
     done = cfs.run(f"{checkout.REPOSITORY}/scripts/lint", "--deep",
-                   "--build", cfs.build_directory(), timeout=3600)
+                   "--build", cfs.build_directory(), timeout=14400)
     assert done.returncode == 0, done.stdout + done.stderr

@@ -38,7 +38,9 @@ def test_a_quick_search_finds_no_violation():
 
 
 @pytest.mark.long
-@pytest.mark.seconds(7200)
+@pytest.mark.separately
+@pytest.mark.lane("background")
+@pytest.mark.seconds(14400)
 @pytest.mark.parametrize("size", ["full", "deep"])
 def test_a_large_search_finds_no_violation(size):
     run_model("search", size)

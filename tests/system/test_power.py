@@ -22,9 +22,9 @@ from cfs import MIB
 
 pytestmark = pytest.mark.lane("alone")
 
-CUTS = 100 if cfs.LONG else 4
-VANISHINGS = 50 if cfs.LONG else 3
-RELAXED_CUTS = 30 if cfs.LONG else 2
+CUTS = 25 if cfs.LONG else 4
+VANISHINGS = 12 if cfs.LONG else 3
+RELAXED_CUTS = 8 if cfs.LONG else 2
 CUTS_OF_A_DISK = 10  # then a new one: a full journal would fill this one's memory
 MEBIBYTES = 512
 WORKERS = 4

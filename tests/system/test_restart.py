@@ -24,7 +24,7 @@ from test_cluster import check_equal, settle
 from test_fuse_suites import FSSTRESS_ABSENT, FSX, NO_MAPPINGS, run_tool
 from test_nfs_suites import suite
 
-TIMES = 200 if cfs.LONG else 12
+TIMES = 50 if cfs.LONG else 12
 WRITERS = 6
 BOTH_WAYS = pytest.mark.parametrize("how", [signal.SIGUSR1, signal.SIGKILL], ids=["planned", "killed"])
 

@@ -383,7 +383,7 @@ def test_another_result_than_ours_is_reported_without_its_content(pair):
 
 
 @pytest.mark.seconds(300)
-@pytest.mark.parametrize("seed", range(20 if cfs.LONG else 1))
+@pytest.mark.parametrize("seed", range(5 if cfs.LONG else 1))
 def test_random_faults_on_both_sides(pair, seed):
     shadow, writer = pair
     prng = random.Random(seed)

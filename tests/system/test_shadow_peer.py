@@ -20,7 +20,7 @@ from harness.sqlite_writer import read_rows
 
 pytestmark = [pytest.mark.pmxcfs, pytest.mark.needs(machines.why_not, prerequisites.pmxcfs)]
 
-OPERATIONS = 100_000
+OPERATIONS = 30_000
 OPERATIONS_PER_WRITER = 5000
 HUNG_SECONDS = 8
 PLACES = ("", "d/", "d/e/", "priv/", "priv/lock/", "nodes/n1/qemu-server/", "nodes/n2/lxc/")

@@ -6,9 +6,12 @@ import pytest
 
 import cfs
 
+SECONDS = 7200  # other tests have priority
+
 
 def simulate(*arguments):
-    done = cfs.run(f"{cfs.build_directory()}/tests/simulation/simulate", *arguments, timeout=1800)
+    done = cfs.run(f"{cfs.build_directory()}/tests/simulation/simulate", *arguments,
+                   timeout=SECONDS)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 
@@ -23,14 +26,20 @@ def test_a_restart_sends_no_index_unless_a_member_is_older():
 
 
 @pytest.mark.long
-@pytest.mark.seconds(1800)
+@pytest.mark.lane("background")
+@pytest.mark.seconds(SECONDS)
 @pytest.mark.parametrize("options", ["", "--old", "--mixed", "--diverge",
                                      "--diverge --ack majority", "--diverge --ack delivery",
                                      "--diverge --old",
                                      "--diverge --mixed", "--majorities",
                                      "--majorities --ack majority", "--stories",
                                      "--slow-disks --diverge --ack majority",
-                                     "--slow-disks --majorities", "--slow-disks --stories",
-                                     "--diverge --ack majority --all-sabotages"])
-def test_2000_histories_keep_the_invariants(options):
-    simulate("--histories", "2000", "--jobs", "2", *options.split())
+                                     "--slow-disks --majorities", "--slow-disks --stories"])
+def test_further_histories_keep_the_invariants(options):
+    simulate("--histories", 150, "--from", 1001, *options.split())
+
+
+@pytest.mark.long
+@pytest.mark.seconds(SECONDS)
+def test_every_sabotage_of_the_epochs_is_detected():
+    simulate("--histories", 2000, "--diverge", "--ack", "majority", "--all-sabotages")

@@ -20,12 +20,12 @@ import pytest
 import cfs
 from harness import tiers
 
-SLOTS = {"host": 9, "guest": 1, "background": 2}
+SLOTS = {"host": 9, "guest": 1, "timers": 5, "background": 2}
 # The slots that a file of each lane takes while it runs.
 LANES = {
     "machine": {"host": 3},  # CPU-bound
     "cluster": {"host": 2},  # mostly waits for corosync or systemd
-    "timers": {"host": 1},  # waits for minutes at a time, as for HA's timeouts
+    "timers": {"host": 1, "timers": 1},  # waits for minutes at a time, as for HA's timeouts
     "guest": {"guest": 1},  # boots a user-mode kernel
     "background": {"background": 1},  # only computes, at the lowest priority
     "alone": {"host": 9, "guest": 1},  # measures time
