@@ -29,6 +29,7 @@ HA_SERVICES = "pve-ha-crm pve-ha-lrm"
 # Enables the ACPI power button, halts until it is pressed, and powers off.
 BOOT_SECTOR = bytes.fromhex("ba0206b80001effbf4ba0006edf6c40174f5ba0406b80020eff4").ljust(
     510, b"\0") + b"\x55\xaa"
+# The default cache mode needs O_DIRECT, which tmpfs lacks before Linux 6.6.
 GUEST = """balloon: 0
 boot: order=virtio0
 cpu: qemu64
@@ -36,7 +37,7 @@ kvm: 0
 memory: 32
 tablet: 0
 vga: none
-virtio0: shared:{0}/vm-{0}-disk-0.qcow2,aio=threads
+virtio0: shared:{0}/vm-{0}-disk-0.qcow2,aio=threads,cache=writeback
 """
 
 
