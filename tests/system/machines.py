@@ -180,8 +180,10 @@ def agree(members, votes):
 class Writer:
     """Writes one new file after the other on a node, and remembers those that were acknowledged."""
 
-    def __init__(self, node):
+    def __init__(self, node, interval=0.2):
+        """At much shorter intervals, corosync passes its token without a rest and occupies a CPU."""
         self.node = node
+        self._interval = interval
         self.written = []
         self.errors = []
         self._pause = 0
@@ -203,7 +205,7 @@ class Writer:
             except OSError as error:
                 self.errors.append((number, error))
             self._pause = max(self._pause, time.monotonic() - begin)
-            time.sleep(0.02)
+            time.sleep(self._interval)
 
     def take_pause(self):
         """The longest time that one of them took, in seconds, since the last call."""

@@ -59,7 +59,7 @@ def test_one_node_becomes_three_and_two_while_files_are_written(hosts):
     assert again["ok"] and not again["changed"]
     assert first.cfsgate("cluster", "create", "other", check=False).returncode == 1
 
-    writer = machines.Writer(first)
+    writer = machines.Writer(first, interval=0.02)
     joined = second.cfsgate("cluster", "join", "n1").stdout
     assert "Done: this node is a member of the cluster lab." in joined
     # Any member will do. Of two calls at once one waits, and has nothing to do then.
@@ -191,7 +191,7 @@ def test_a_join_that_loses_its_network_costs_nobody_anything():
                              f"begin of: {step}", every=0.002)
             hosts.partition([1, 2], [3])
             before = len(writer.written)
-            cluster.wait_for(lambda before=before: len(writer.written) > before + 100, 60,
+            cluster.wait_for(lambda before=before: len(writer.written) > before + 12, 60,
                              f"files are written during: {step}")
             # It has given up, or is at the step that waits for the others.
             cluster.wait_for(lambda log=log, process=process: not process.alive() or

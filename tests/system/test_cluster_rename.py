@@ -30,7 +30,7 @@ def test_a_node_gets_another_name_while_files_are_written():
         for node in hosts.nodes:
             node.exec("systemctl", "start", *UNITS, check=True)
         cluster.wait_for(lambda: all(state_of(node) == "active" for node in hosts.nodes), 60, "active agents")
-        writer = machines.Writer(first)
+        writer = machines.Writer(first, interval=0.02)
         rename = ("cluster", "rename-node", "n3", "alpha")
 
         refused = first.cfsgate(*rename, check=False)
