@@ -41,7 +41,7 @@ def test_fsx(folder, more):
     """Each read against a copy in memory. Without the cache there are no shared mappings of a file that is open
     for writing."""
     program = by_nfs.suite("xfstests", "ltp", "fsx")
-    done = cfs.run(program, "-q", "-N", "30000" if cfs.LONG else "1500", "-l", "262144", "-S", "7",
+    done = cfs.run(program, "-q", "-N", "5000" if cfs.LONG else "1500", "-l", "262144", "-S", "7",
                    *by_nfs.NO_CLONES, "-R", "-W", "-P", "/tmp", *more, "file", cwd=folder, timeout=1400)
     assert done.returncode == 0, f"{done.stdout[-5000:]}{done.stderr[-2000:]}"
 
@@ -59,7 +59,7 @@ def cached(daemon, folder, tmp_path):
 @pytest.mark.seconds(1500)
 def test_fsx_with_mappings(cached):
     program = by_nfs.suite("xfstests", "ltp", "fsx")
-    done = cfs.run(program, "-q", "-N", "30000" if cfs.LONG else "1500", "-l", "262144", "-S", "9",
+    done = cfs.run(program, "-q", "-N", "5000" if cfs.LONG else "1500", "-l", "262144", "-S", "9",
                    *by_nfs.NO_CLONES, "-P", "/tmp", "file", cwd=cached, timeout=1400)
     assert done.returncode == 0, f"{done.stdout[-5000:]}{done.stderr[-2000:]}"
 

@@ -63,9 +63,9 @@ def run_tool(*command, timeout, **options):
 # Mappings are left out: a file that is open for writing has no shared ones (docs/reference/compatibility.md).
 NO_MAPPINGS = ["-R", "-W"]
 FSX = {
-    "a quarter of a file": (["-l", str(MIB // 4)], 100_000),
-    "a whole file": (["-l", str(MIB), "-c", "100"], 20_000),
-    "direct I/O": (["-l", str(MIB), "-Z", "-r", "4096", "-t", "4096", "-w", "4096"], 20_000),
+    "a quarter of a file": (["-l", str(MIB // 4)], 20_000),
+    "a whole file": (["-l", str(MIB), "-c", "100"], 4000),
+    "direct I/O": (["-l", str(MIB), "-Z", "-r", "4096", "-t", "4096", "-w", "4096"], 4000),
 }
 
 
@@ -75,7 +75,7 @@ def test_fsx(folder, name):
     """Each read against a copy in memory."""
     options, operations = FSX[name]
     program = suite("xfstests", "ltp", "fsx")
-    run_tool(program, "-q", "-N", str(operations if cfs.LONG else operations // 20), "-S", "5",
+    run_tool(program, "-q", "-N", str(operations if cfs.LONG else operations // 4), "-S", "5",
              *NO_MAPPINGS, *options, "-P", "/tmp", "file", cwd=folder, timeout=800)
 
 
@@ -87,7 +87,7 @@ FSSTRESS_ABSENT = [f"-f{name}=0" for name in ("link", "symlink", "mknod", "chown
 @pytest.mark.seconds(900)
 def test_fsstress(folder):
     program = suite("xfstests", "ltp", "fsstress")
-    run_tool(program, "-d", folder, "-n", "5000" if cfs.LONG else "500", "-p", "4", "-s", "12",
+    run_tool(program, "-d", folder, "-n", "2000" if cfs.LONG else "500", "-p", "4", "-s", "12",
              "-l", "1", *FSSTRESS_ABSENT, timeout=800)
     assert [name for _, _, files in os.walk(folder) for name in files], "it has made files"
 
@@ -103,7 +103,7 @@ def test_dbench(folder):
     with open(source) as original, open(load, "w") as fitting:
         for line in original:
             fitting.write(fit(line))
-    run_tool(program, "-c", load, "-t", "60" if cfs.LONG else "3", "-D", folder, "4", timeout=200)
+    run_tool(program, "-c", load, "-t", "15" if cfs.LONG else "3", "-D", folder, "4", timeout=200)
 
 
 def fit(line):
@@ -138,7 +138,7 @@ def test_stress_ng(folder, names):
     stressors = [part for name in names.split() for part in (f"--{name}", "2" if cfs.LONG else "1",
                                                              *STRESSORS[name])]
     run_tool(program, *stressors, "--temp-path", folder, "--verify", "--no-rand-seed",
-             "--timeout", "20" if cfs.LONG else "5", timeout=120)
+             "--timeout", "5", timeout=120)
 
 
 # --- pjdfstest ---

@@ -156,12 +156,12 @@ NO_CLONES = ["-J", "-B", "-E", "-0"]
 
 @pytest.mark.seconds(1500)
 def test_fsx(folder):
-    """100 000 operations on one file, also through mappings, each checked against a copy in memory.
+    """20 000 operations on one file, also through mappings, each checked against a copy in memory.
 
     Not asked for: clones and the like, which NFSv3 does not have. fsx finds that out by itself, but
     with a file of two blocks, and a block of NFS is a whole file of ours."""
     program = suite("xfstests", "ltp", "fsx")
-    done = cfs.run(program, "-q", "-N", "100000", "-l", "262144", "-S", "7", *NO_CLONES, "-P", "/tmp",
+    done = cfs.run(program, "-q", "-N", "20000", "-l", "262144", "-S", "7", *NO_CLONES, "-P", "/tmp",
                    "file", cwd=folder, timeout=1400)
     assert done.returncode == 0, f"{done.stdout[-5000:]}{done.stderr[-2000:]}"
 

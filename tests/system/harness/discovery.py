@@ -30,6 +30,8 @@ LANES = {
     "background": {"background": 1},  # only computes, at the lowest priority
     "alone": {"host": 9, "guest": 1},  # measures time
 }
+# A file that needs every slot would otherwise wait until the end, and so would CPUs for timers.
+PRIORITIES = {"alone": 2e6, "timers": 1e6}
 # For fixtures, and for all tests of a file that have no limit of their own.
 FILE_SECONDS = 900
 SANITIZER_TIERS = {"asan": "ci", "tsan": "long"}
@@ -90,8 +92,7 @@ class Entry:
             "LABELS": "system",
             "TIMEOUT": self.timeout(),
             "RESOURCE_GROUPS": ",".join(f"{lane}:{n}" for lane, n in self.slots().items()),
-            # Highest first. A file that needs every slot would otherwise wait until the end.
-            "COST": self.timeout() + (1e6 if self.lane() == "alone" else 0),
+            "COST": self.timeout() + PRIORITIES.get(self.lane(), 0),  # the highest starts first
             "FIXTURES_REQUIRED": f"build.{os.path.basename(self.build)}",
         }
         words = " ".join(f"[==[{word}]==]" for word in command)
