@@ -145,6 +145,8 @@ class PveCluster(cluster.Cluster):
     def form(self):
         """Creates the cluster with pvecm, and adds the storage "shared"."""
         first, *others = self.nodes
+        # On a busy machine, `updatecerts` times out on its larger key, and leaves an empty file.
+        first.sh("mkdir -p /etc/pve/priv; openssl genrsa -out /etc/pve/priv/pve-root-ca.key 2048")
         first.sh(f"pvecm updatecerts --silent; pvecm create lab --link0 {first.address}")
         if self.options["totem"]:
             self.wait_writable([first])
