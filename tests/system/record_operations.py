@@ -7,7 +7,8 @@ Needs root, and the variables and packages of the proxmox tier.
 import argparse
 import shutil
 
-from harness import prerequisites, pve_cluster, recorded_operations, recorder, recordings
+from harness import (prerequisites, pve_cluster, pve_operations, recorded_operations, recorder,
+                     recordings)
 
 NEEDS = (*pve_cluster.NEEDS, *map(prerequisites.program, ("strace", "vim", "nano", "jq", "curl")))
 LXC = ("lxc-start", "lxc-info")
@@ -54,15 +55,31 @@ def record_running_container():
         record(pve, recorded_operations.RUNNING_CONTAINER, recordings.RUNNING_CONTAINER)
 
 
+def record_guest_locks():
+    operations = [recorded_operations.Operation(name, command) for name, (command, _) in
+                  zip(pve_operations.MANY_SAVES_NAMES, pve_operations.MANY_SAVES, strict=True)]
+    with pve_cluster.PveCluster("pmxcfs", 1) as pve:
+        pve.form()
+        pve[1].sh(recorder.SHOW_IPC_REQUESTS + recorded_operations.STAND_INS
+                  + pve_operations.SETUP + pve_operations.MANY_SAVES_SETUP)
+        record(pve, operations, recordings.GUEST_LOCKS)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--running-container", action="store_true",
+    series = parser.add_mutually_exclusive_group()
+    series.add_argument("--guest-locks", action="store_true", help="record only that series")
+    series.add_argument("--running-container", action="store_true",
                         help="record only that series, which needs Debian's lxc")
-    is_container = parser.parse_args().running_container
+    arguments = parser.parse_args()
+    is_container = arguments.running_container
     needs = (*NEEDS, prerequisites.program(LXC[0], "lxc")) if is_container else NEEDS
     missing = [name for check in needs if (name := check())]
     if missing:
         parser.error(f"cannot record without {', '.join(missing)}")
+    if arguments.guest_locks:
+        record_guest_locks()
+        return
     if is_container:
         record_running_container()
         return

@@ -10,7 +10,8 @@ import pytest
 import cfs
 import cluster
 import machines
-from harness import forks, prerequisites, recorded_undo, recordings
+from harness import forks, prerequisites, recorded_undo, recordings, replay
+from harness.pve_operations import MANY_SAVES_NAMES
 from harness.recorded_operations import RUNNING_CONTAINER
 from harness.shadows import Shadow, beside_pmxcfs
 from harness.sqlite_writer import SqliteWriter
@@ -197,23 +198,20 @@ def test_the_cluster_log_names_the_web_user_of_one_request():
 
 def test_the_saves_under_one_guest_lock_are_one_edit():
     service = f"cfsgate-edits-{os.getpid()}"
-    container, ipam = "nodes/n1/lxc/200.conf", "sdn/pve-ipam-state.json"
-    with cfs.Daemon(node_name="n1", arguments=["--ipc", service]) as daemon, \
-            Client(service) as worker:
-        for directory in ("nodes/n1/lxc", "sdn", "priv/lock"):
-            os.makedirs(daemon.path(directory), exist_ok=True)
-        for address in (b"192.0.2.10", b"192.0.2.99"):
-            line = b"net0: name=eth0,ip=%s/24\n" % address
-            worker.text(GET_FS_VERSION)
-            cfs.replace(daemon.path(container), b"[pve:pending]\n" + line)
-            os.mkdir(daemon.path("priv/lock/ipam"))
-            worker.text(GET_FS_VERSION)
-            cfs.replace(daemon.path(ipam), address)
-            os.rmdir(daemon.path("priv/lock/ipam"))
-            cfs.replace(daemon.path(container), line)
-        daemon.client("undo", "--guest", "200")
-        assert daemon.get(container) == b"net0: name=eth0,ip=192.0.2.10/24\n"
-        assert daemon.get(ipam) == b"192.0.2.10"
+    with cfs.Daemon(node_name="n1", arguments=["--ipc", service]) as daemon:
+        edits = recorded_undo.check_all(
+            daemon.mount, lambda *words: daemon.client(*words, check=False),
+            location=recordings.GUEST_LOCKS, ipc_service=service)
+    assert list(edits) == MANY_SAVES_NAMES
+    assert authors(edits, "web-dhcp-device-remove") == [("kim@pve", "pvedaemon worker")]
+
+
+@pytest.mark.parametrize("name", ["web-container-address", "web-dhcp-device-remove"])
+def test_without_their_ipc_requests_those_saves_are_several_edits(name):
+    recording = recordings.series(recordings.GUEST_LOCKS)[name]
+    with replay.daemon_before(recording) as daemon:
+        replay.play(recording, daemon.mount)
+        assert len(recorded_undo.listed_edits(daemon.client)) > 1
 
 
 def test_a_start_in_the_cluster_log_protects_a_guest_without_pvestatd():

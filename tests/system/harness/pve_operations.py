@@ -147,6 +147,10 @@ MANY_SAVES = [(command, refusal and f"--allow {refusal}") for command, refusal i
     (f"qm set 100 --scsi0 {IMPORTED} --scsi1 {IMPORTED}", "storage"),
     ("web POST /nodes/n1/lxc/201/clone newid=202 full=1", "task"),
 ]]
+# The names of their recordings.
+MANY_SAVES_NAMES = ["web-container-address", "web-dhcp-device-add", "web-dhcp-device-remove",
+                    "qm-disk-rescan", "web-unused-disk-delete", "qm-import-disks",
+                    "web-container-clone"]
 MANY_SAVES_PATHS = [f"{VM}/pending", f"{CONTAINER}/pending", "/nodes/n1/qemu/101/config",
                     "/nodes/n1/lxc/202/config", "/cluster/sdn/ipams/pve/status"]
 

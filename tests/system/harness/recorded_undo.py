@@ -17,6 +17,10 @@ REFUSED = {
     "web-guest-migrate-offline": "on n2: qm migrate 102 n1",
     "pct-create": "would stay behind; use pct destroy 200",
     "web-sdn-apply": "records the running system",
+    "qm-disk-rescan": "had other volumes or sizes before it",
+    "web-unused-disk-delete": "guest 100 had other volumes or sizes before it",
+    "qm-import-disks": "guest 100 had other volumes or sizes before it",
+    "web-container-clone": "would stay behind; use pct destroy 202",
 }
 # Without its mark, nothing shows that the task of this guest without volumes was a backup.
 REFUSED_IF_MARKED = {"vzdump-vm": "the task vzdump may have changed more"}
@@ -66,11 +70,12 @@ def check_undo(recording, entries, run, *options):
     return True
 
 
-def check_all(mount, run, settle=lambda: None, pid_namespace=None, location=recordings.LOCATION):
+def check_all(mount, run, settle=lambda: None, pid_namespace=None, location=recordings.LOCATION,
+              ipc_service=None):
     """Replays each recording on `mount`, and undoes it with `run`, which may be another node's
     cfsgate. Returns the entries of each edit by name."""
     edits = {}
-    with replay.Player(mount, pid_namespace) as player:
+    with replay.Player(mount, pid_namespace, ipc_service) as player:
         for recording in recordings.series(location).values():
             replay.prepare(mount, recording.before)
             settle()

@@ -49,6 +49,24 @@ for pid in $(cat {TRACES}/tracers); do
     while grep -qs '^State:.[^Z]' /proc/$pid/status; do sleep 0.02; done
 done
 """
+# IPC requests travel in shared memory, which strace cannot see. After this script, a host's new
+# processes also write each version request (1) and cluster log entry (7) to /dev/null.
+SHOW_IPC_REQUESTS = r"""
+cat >>/usr/share/perl5/PVE/Cluster.pm <<'END'
+my $unobserved = \&PVE::IPCC::ipcc_send_rec;
+no warnings 'redefine';
+*PVE::IPCC::ipcc_send_rec = sub :prototype($;$) {
+    my ($number, $body) = @_;
+    if ($number == 1 || $number == 7) {
+        local $!;
+        open(my $null, '>', '/dev/null') or die $!;
+        syswrite($null, "ipc-request $number " . ($body // '')) or die $!;
+    }
+    goto &$unobserved;
+};
+1;
+END
+"""
 PRIVATE_KEY = re.compile(rb"(?<=PRIVATE KEY-----\n)[A-Za-z0-9+/=\n]+(?=-----END)")
 COMMENT = re.compile(rb"(?<=^# ).+", re.MULTILINE)
 

@@ -15,6 +15,7 @@ import cfs
 FORMAT = 1
 LOCATION = pathlib.Path(cfs.DATA, "recordings")
 RUNNING_CONTAINER = LOCATION / "running-container"
+GUEST_LOCKS = LOCATION / "guest-locks"
 START = "start.json"
 DIRECTORY = "directory"
 LINE_COLUMNS = 160

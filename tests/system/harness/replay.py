@@ -56,8 +56,10 @@ def daemon_before(recording, **options):
 class Player:
     """Replays the calls of all nodes on one mount, without the recorded pauses."""
 
-    def __init__(self, mount, pid_namespace=None):
-        """A daemon sees only the processes of its PID namespace, which a PID can name."""
+    def __init__(self, mount, pid_namespace=None, ipc_service=None):
+        """A daemon sees only the processes of its PID namespace, which a PID can name. Without
+        `ipc_service`, the recorded IPC requests are left out."""
+        self.ipc_service = ipc_service
         self.connection, theirs = _socket_pair()
         enter = ["nsenter", "-t", str(pid_namespace), "-p"] if pid_namespace else []
         with theirs:
@@ -100,6 +102,10 @@ class Player:
                     fork(connection, call["child"])
                 elif call["call"] == "exit":
                     connection.close()
+                elif call["call"] == "ipc":
+                    if self.ipc_service:
+                        request = call | {"service": self.ipc_service}
+                        _check(recording, call, _request(connection, request))
                 else:
                     _check(recording, call, _request(connection, call))
 

@@ -13,6 +13,9 @@ import socket
 import sys
 import time
 
+sys.path.append(os.path.dirname(os.path.dirname(__file__)))
+import ipc_client  # noqa: E402
+
 MESSAGE_BYTES_MAX = 1 << 17
 PR_SET_NAME = 15
 AT_FDCWD = -100
@@ -72,6 +75,9 @@ def make_call(call, mount, descriptors):
             rename(path(), path("target"), RENAME_FLAGS[call.get("flags", "0")])
         case "set_title":
             set_title(call["name"], call["title"])
+        case "ipc":
+            with ipc_client.Client(call["service"]) as client:
+                client.ask(call["request"], call["body"])
         case "host_lock" | "host_unlock":
             pass  # these files are outside the mount
         case unknown:

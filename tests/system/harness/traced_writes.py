@@ -12,6 +12,8 @@ from harness import strace_log
 
 MOUNT = "/etc/pve"
 HOST_LOCKS = "/run/lock/"
+# The write with which recorder.py's SHOW_IPC_REQUESTS announces a request.
+IPC_REQUEST = re.compile(r'\d+</dev/null>, "ipc-request ')
 LINKS = {"local": "", "qemu-server": "/qemu-server", "lxc": "/lxc", "openvz": "/openvz"}
 
 # For each call that changes a file: its name in a recording, and the meaning of its arguments.
@@ -135,6 +137,10 @@ class TracedWrites:
         elif call.name in ("close", "dup", "dup2", "dup3", "fcntl", "flock"):
             if not call.error or call.name == "close":
                 self._use_descriptor(call, process)
+        elif call.name == "write" and IPC_REQUEST.match(call.text):
+            _, number, body = strace_log.string(call.arguments()[1]).split(b" ", 2)
+            self.events.append(Event(call.time, process,
+                                     {"call": "ipc", "request": int(number), "body": body}))
         elif call.name in FILE_CALLS:
             self._change(call, process)
         else:
