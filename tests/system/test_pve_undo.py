@@ -4,6 +4,7 @@ import base64
 import collections
 import json
 import os
+import pty
 import re
 
 import pytest
@@ -35,6 +36,12 @@ def migrate(pve, vmid, source, target):
     assert pve.hosts_of(vmid) == [target.name]
 
 
+def has_tablet(node):
+    """Asks the QEMU process of guest 100."""
+    return "Tablet" in node.sh("""perl -MPVE::QemuServer::Monitor=mon_cmd \
+        -e 'print $_->{name} for mon_cmd(100, "query-mice")->@*'""")
+
+
 def test_a_running_guest():
     def scenario(pve):
         first, second = pve.nodes
@@ -60,8 +67,13 @@ def test_a_running_guest():
         plugged = configuration(first)
         pve.wait(lambda: "(running)" in second.exec(
             "cfsgate", "undo", "--guest", "100", "--dry-run").stdout, 60, "pvestatd reports it")
-        assert "on n1 run: qm set 100 --" in refusal(second, "undo", "--guest", "100")
-        assert configuration(first) == plugged
+        advice = re.search(r"on n1 run: (qm set 100 [^;\n]+)",
+                           refusal(second, "undo", "--guest", "100"))
+        assert configuration(first) == plugged and has_tablet(first)
+        first.sh(advice[1])
+        assert configuration(first) == before and not has_tablet(first)
+
+        first.sh("qm set 100 --tablet 1")
         first.sh("qm stop 100")
         pve.wait(lambda: first.exec("cfsgate", "undo", "--guest", "100").returncode == 0, 60,
                  "the stopped guest is changed")
@@ -108,11 +120,25 @@ def file_edits_after(node, sequence):
 
 def write_tree(node, files):
     present = undo_oracle.read_tree(node.tree)
-    for path in present.keys() - files.keys():
-        os.unlink(f"{node.tree}/{path}")
-    for path, content in files.items() - present.items():
-        os.makedirs(os.path.dirname(f"{node.tree}/{path}"), exist_ok=True)
-        cfs.replace(f"{node.tree}/{path}", content)
+    for path in sorted(present.keys() - files.keys(), reverse=True):
+        (os.rmdir if path.endswith("/") else os.unlink)(f"{node.tree}/{path}")
+    for path, content in sorted(files.items() - present.items()):
+        if path.endswith("/"):
+            os.mkdir(f"{node.tree}/{path}")
+        else:
+            cfs.replace(f"{node.tree}/{path}", content)
+
+
+def undo_on_terminal(node, *words):
+    """Confirms each question. A list of edits can have one for each."""
+    node.cfsgate("sync")
+    keyboard, terminal = pty.openpty()
+    try:
+        os.write(keyboard, b"yes\n" * len(words[-1].split(",")))
+        return node.exec("cfsgate", "undo", *words, stdin=terminal)
+    finally:
+        os.close(keyboard)
+        os.close(terminal)
 
 
 Undone = collections.namedtuple("Undone", "outcome edits said")
@@ -120,10 +146,6 @@ Undone = collections.namedtuple("Undone", "outcome edits said")
 
 def run_and_undo(node, command, paths, is_shadow):
     """Ends with the files that the command has left."""
-    def undo(*words):
-        node.cfsgate("sync")
-        return node.cfsgate("undo", *words, check=False)
-
     def files():
         return undo_oracle.read_tree(node.tree)
     seen_before, before = pve_operations.observe(node, paths), files()
@@ -133,7 +155,8 @@ def run_and_undo(node, command, paths, is_shadow):
     seen_after, after = pve_operations.observe(node, paths), files()
     assert seen_after != seen_before, command
     edits = len(file_edits_after(node, last))
-    outcome, said = undo_oracle.judge(undo, "/", files, before, after, is_isolated=True)
+    outcome, said = undo_oracle.judge(lambda *words: undo_on_terminal(node, *words), "/", files,
+                                      before, after, is_isolated=True)
     if outcome in (EXACT, PARTIAL) and (left := pve_operations.observe(node, paths) ^ seen_before):
         outcome, said = undo_oracle.WRONG, f"{said}the undo leaves {sorted(left)}"
     if outcome == EXACT and not is_shadow:
@@ -144,13 +167,15 @@ def run_and_undo(node, command, paths, is_shadow):
     return Undone(outcome, edits, said)
 
 
-# The outcome and the number of edits, unless it is one edit that is undone exactly or refused as
-# pve_operations.py says. The keys are the ends of commands.
+# The outcome and the number of edits of files, unless it is one edit that is undone exactly or
+# refused as pve_operations.py says. The keys are the ends of commands.
 EXCEPTIONS = {
     "cfsgate": {},
     "shadow": {
         "delete=net0,tags": (REFUSED, 2),
         "101/template": (REFUSED, 3),
+        # Creating the directory priv/realm is an edit of its own.
+        "bind_dn=cn=a password=secret": (PARTIAL, 1),
         "DELETE /access/domains/corp": (PARTIAL, 2),
         "pvesm remove pbs": (PARTIAL, 2),
         "ip=192.0.2.99/24": (REFUSED, 3),
@@ -165,13 +190,19 @@ on_both = pytest.mark.parametrize("daemon", EXCEPTIONS)
 
 
 def undo_each(daemon, operations, paths, setup=""):
+    """Returns how many undos ask on a terminal, and how many of those ask about neighbors."""
+    asking = []
+
     def scenario(pve):
         node = pve[1]
         node.sh(STAND_INS + pve_operations.SETUP + setup)
         wrong = []
         for command, refusal in operations:
             outcome, edits, said = run_and_undo(node, command, paths, daemon == "shadow")
-            print(f"{outcome}: {edits} edits: {command}")
+            asks = "(yes/no)" in said
+            if asks:
+                asking.append(said)
+            print(f"{outcome}{', asks' if asks else ''}: {edits} edits: {command}")
             expected = next((one for end, one in EXCEPTIONS[daemon].items()
                              if command.endswith(end)), (REFUSED if refusal else EXACT, 1))
             # A shadow does not know the task, so it can give another reason.
@@ -181,18 +212,21 @@ def undo_each(daemon, operations, paths, setup=""):
         assert not wrong, "\n".join(wrong)
 
     assert not run(scenario, daemon, 1, qdevice=False)
+    return len(asking), sum("Undo only edit" in said for said in asking)
 
 
 @on_both
 @pytest.mark.seconds(3000)
 def test_an_undo_restores_the_api_responses_and_the_disks_or_refuses(daemon):
-    undo_each(daemon, pve_operations.OPERATIONS, pve_operations.PATHS)
+    questions = undo_each(daemon, pve_operations.OPERATIONS, pve_operations.PATHS)
+    assert questions == {"cfsgate": (27, 0), "shadow": (29, 3)}[daemon]
 
 
 @on_both
 def test_operations_with_many_saves(daemon):
-    undo_each(daemon, pve_operations.MANY_SAVES, pve_operations.MANY_SAVES_PATHS,
-              pve_operations.MANY_SAVES_SETUP)
+    questions = undo_each(daemon, pve_operations.MANY_SAVES, pve_operations.MANY_SAVES_PATHS,
+                          pve_operations.MANY_SAVES_SETUP)
+    assert questions == {"cfsgate": (1, 0), "shadow": (2, 2)}[daemon]
 
 
 @pytest.mark.needs(prerequisites.proxmox_notifications)
@@ -226,15 +260,28 @@ for client in "${clients[@]}"; do wait "$client"; done
 """
 
 
+def requests_in(entry):
+    """The values of the clients' requests, and the guests that the HA manager was asked to stop."""
+    before, after = (base64.b64decode((entry[side] or {}).get("data", "")).decode("latin-1")
+                     for side in ("before", "after"))
+    stopped = re.compile(r"vm: \d+(?=\s+state stopped)")
+    return [*re.findall(r"request-\d-\d", after),
+            *set(stopped.findall(after)) - set(stopped.findall(before))]
+
+
 @on_both
 def test_no_edit_contains_two_requests(daemon):
-    def requests_in(entry):
-        text = base64.b64decode((entry["after"] or {}).get("data", ""))
-        return re.findall(r"request-\d-\d", text.decode("latin-1"))
-
     def scenario(pve):
         node = pve[1]
-        node.sh(STAND_INS + pve_operations.SETUP + PARALLEL_REQUESTS)
+        for vmid in (300, 301, 302):
+            pve.add_guest(vmid, node)
+        pve.start_ha()
+        # The HA manager saves ha/resources.cfg for each of these, and never releases its own lock.
+        stop = "ha-manager crm-command stop vm:{} 0\n".format
+        node.sh(STAND_INS + pve_operations.SETUP + stop(300) + stop(301) + PARALLEL_REQUESTS
+                + stop(302))
+        pve.wait(lambda: not node.running_guests(), 240, "HA has stopped the guests")
+        pve.guests.clear()
         # A worker can take a request for that of the user whose header it has read last.
         logged = {request: user for user, request in re.findall(
             r"<(\S+)> update VM \d+: -description (request-\d-\d)",
@@ -248,7 +295,7 @@ def test_no_edit_contains_two_requests(daemon):
             if requests and daemon == "cfsgate":
                 assert entries[0]["by"].get("user") == logged.get(requests[0]), requests
         # Two requests in one edit of a file would hide the first one's value.
-        assert len(seen) == len(set(seen)) == 80
+        assert len(seen) == len(set(seen)) == 80 + 3
 
     assert not run(scenario, daemon, 1, qdevice=False)
 

@@ -97,7 +97,8 @@ PARENTS = {"interactive": ("bash --norc -i <<'END' 2>/dev/null\nunset HISTFILE\n
            "script": ("cat >$W/script <<'END'\n{}\nEND\nbash $W/script 2>/dev/null", "{}"),
            "sudo": ("{}", "sudo W=$W sh -c {quoted} 2>/dev/null")}
 # Editors' backups are no part of history.
-PRINT_STATE = "find . -type f ! -name '*~' -exec md5sum {} +; echo end"
+PRINT_STATE = (f"find . -type d -printf '{hashlib.md5().hexdigest()} %p/\\n'; "
+               "find . -type f ! -name '*~' -exec md5sum {} +; echo end")
 
 
 def states_in(output, name):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Judges an undo by all files of the tree. The driver knows where the operation began."""
+"""Judges an undo by the whole tree. The driver knows where the operation began."""
 import json
 import os
 import pathlib
@@ -15,15 +15,16 @@ REFUSED = "refused"
 WRONG = "silently wrong"
 
 # Virtual files, runtime state, editors' backups, and the list of VMIDs that never shrinks.
-NOT_UNDONE = re.compile(r"\.\w+|priv/lock/.*|sdn/\.lock|.*~|virtual-guest/used-guest-ids")
+NOT_UNDONE = re.compile(r"\.\w+|priv/lock/.+|sdn/\.lock|.*~|virtual-guest/used-guest-ids")
 
 
 def read_tree(tree):
-    """The content of each file by its path."""
-    paths = (os.path.relpath(f"{directory}/{name}", tree)
-             for directory, _, names in os.walk(tree) for name in names
-             if not os.path.islink(f"{directory}/{name}"))
-    return {path: pathlib.Path(tree, path).read_bytes()
+    """The content of each file by its path. A directory is empty, and its path ends in a slash."""
+    entries = (pathlib.Path(parent, name) for parent, directories, files in os.walk(tree)
+               for name in directories + files)
+    paths = (f"{entry.relative_to(tree)}{'/' if entry.is_dir() else ''}"
+             for entry in entries if not entry.is_symlink())
+    return {path: b"" if path.endswith("/") else pathlib.Path(tree, path).read_bytes()
             for path in paths if not NOT_UNDONE.fullmatch(path)}
 
 
@@ -35,9 +36,9 @@ def await_isolation(node):
 
 
 def offered_edits(said):
-    """The versions in the command that the notice offers."""
-    offer = re.search(r"too: cfsgate undo --edit ([\d,]+)", said)
-    return [int(version) for version in offer[1].split(",")] if offer else []
+    """The versions in the command that the last notice offers. A question has a notice too."""
+    offers = re.findall(r"too: cfsgate undo --edit ([\d,]+)", said)
+    return [int(version) for version in offers[-1].split(",")] if offers else []
 
 
 def judge(undo, selection, state, before, after, is_isolated=False):
