@@ -288,7 +288,7 @@ private:
     }
 
     /// A version from the middle of an operation may not match the storage, so it keeps its lock. That
-    /// is better than no configuration, but replaces an existing one only on request.
+    /// is better than no configuration, but replaces an existing one only to undo an edit by hand.
     void check_unfinished_guest(const std::string& path, std::string_view wanted,
                                 const std::string& lock) {
         const GuestPath guest = parse_guest_path(path).value();
@@ -299,12 +299,10 @@ private:
         const auto found = guests_now_.find(guest.vmid);
         const std::string_view present =
             found == guests_now_.end() ? "" : content_at(now_, found->second);
-        // An undo names all of its files, but must not return to the middle of Proxmox VE's work.
-        const bool is_requested =
-            is_named(path) && (proposal_.may_extend || proposal_.hand_edit_time);
-        if (is_requested || present == wanted || !has_guest_settings(guest, present)) return;
+        if (proposal_.hand_edit_time || present == wanted || !has_guest_settings(guest, present))
+            return;
         leave(path, "that version is from the middle of an operation (lock: " + lock +
-                        "); choose one before or after it, or restore this file by name");
+                        "); choose one before or after it");
     }
 
     void keep_used_storages() {

@@ -89,8 +89,10 @@ public:
         for (const FileEdit& file : edit_.files) CFSGATE_TRY(reverse(file));
         proposal_.named = proposal_.paths;
         Plan plan = make_plan(now_, source_, proposal_, facts);
-        if (!plan.left.empty())
-            return refuse(Errno::Invalid, plan.left.front().path + ": " + plan.left.front().why);
+        if (!plan.left.empty()) {
+            return refuse(Errno::Invalid, plan.left.front().path + ": " + plan.left.front().why +
+                                              advice_for_other_files());
+        }
         if (!plan.changes_content()) {
             return refuse(Errno::Invalid,
                           "nothing would change: its files are as they were, apart from locks and "
@@ -222,6 +224,15 @@ private:
         return advice;
     }
 
+    /// Unlike an undo, the restore of a directory skips a file that cannot return.
+    std::string advice_for_other_files() const {
+        if (edit_.files.size() == 1) return {};
+        const Sequence before =
+            std::ranges::min_element(edit_.files, {}, &FileEdit::previous)->previous;
+        return "; to revert the other files, restore them or their directory: cfsgate restore " +
+               shell_operand("PATH@#" + std::to_string(before.value()));
+    }
+
     tl::unexpected<Error> refuse_changed(const FileEdit& file) const {
         std::string advice = "undo the later edits first";
         if (const auto guest = parse_guest_path(file.path))
@@ -243,8 +254,10 @@ private:
                         "this would also delete guest " + std::to_string(guest.vmid) +
                             ", which has disks" + advice_for_single_files());
         }
+        // cfsgate changes no storage, even if it has restored a lock.
+        if (edit_.origin.door == Door::Command) return;
         const bool is_operation = edit_.origin.mark.is_task() || !file->guest_lock.empty();
-        const bool is_request = !file->is_in_place && edit_.origin.door != Door::Command;
+        const bool is_request = !file->is_in_place;
         if (!is_operation && !(is_request && guest.needs_other_storage)) return;
         const std::string name = "guest " + std::to_string(guest.vmid);
         const std::string tool =

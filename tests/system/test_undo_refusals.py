@@ -89,14 +89,14 @@ def test_a_missing_guest_returns_with_the_lock_of_an_unfinished_operation(host):
     assert "qm unlock 100" in host.run("undo", VM)
 
 
-def test_an_unfinished_operation_replaces_settings_only_on_request(host):
+def test_an_unfinished_operation_replaces_settings_only_to_undo_an_edit_by_hand(host):
     locked = "cores: 1\nlock: snapshot\n"
     host.put(VM, locked)
     host.snapshot()
     host.put(VM, "cores: 2\n")
-    assert "restore this file by name" in host.run("restore", "nodes@then")
+    assert "middle of an operation" in host.run("restore", "nodes@then")
+    assert "middle of an operation" in host.run("restore", VM + "@then", "--force", code=1)
     assert host.text(VM) == "cores: 2\n"
-    assert "qm unlock 100" in host.run("restore", VM + "@then")
     host.put(VM, "")
     host.run("restore", "nodes@then")
     cfs.run("bash", "-c", f"echo 'numa: 1' >{VM}", cwd=host.daemon.mount, check=True)
@@ -104,6 +104,29 @@ def test_an_unfinished_operation_replaces_settings_only_on_request(host):
     assert host.text(VM) == locked
     host.save(VM, "cores: 3\n")
     assert "middle of an operation" in host.run("undo", VM, code=1)
+
+
+def test_a_restore_is_undone_once_its_guest_is_unlocked(host):
+    host.put(VM, "lock: snapshot\n" + DISK)
+    host.snapshot()
+    host.run("rm", VM)
+    host.run("restore", "nodes@then")
+    restore = str(host.daemon.request("history")["edits"][0]["version"])
+    assert "qm destroy" not in host.refuses("undo", "--edit", restore, check="guest-in-use")
+    host.save(VM, DISK)
+    host.run("undo", "--edit", restore)
+    assert "100.conf" not in host.run("ls", os.path.dirname(VM))
+
+
+def test_a_guest_that_cannot_return_does_not_keep_the_others_from_it(host):
+    for path in (VM, CONTAINER):
+        host.put(path, "cores: 1\n")
+    host.snapshot()
+    host.put(VM, "cores: 2\nlock: snapshot\n")
+    host.put(CONTAINER, "cores: 2\n")
+    host.run("restore", "nodes@then", "--force")
+    host.follow(host.run("undo", "nodes", code=1).replace("PATH", "nodes"), "their directory: ")
+    assert (host.text(VM), host.text(CONTAINER)) == ("cores: 1\n", "cores: 2\n")
 
 
 def test_undo_returns_disks_to_a_running_guest_but_takes_none(running):
