@@ -108,10 +108,6 @@ public:
         return refused;
     }
 
-    void expect_removals() override {
-        for (auto& removal : published_.removals) removal.is_expected = true;
-    }
-
     const ReadView& view() const override { return *tree_; }
 
     Result<Sequence> commit() override {

@@ -138,8 +138,6 @@ public:
         /// `annotate`, where given, is asked right after a change; what it returns is its note.
         virtual Applied apply(const Operation& operation, const Stamp& stamp,
                               const Annotate& annotate = {}) = 0;
-        /// Its removals so far were requested from cfsgate, although they have no note that says so.
-        virtual void expect_removals() = 0;
         /// The tree as this batch has made it so far.
         virtual const ReadView& view() const = 0;
         /// Appends the journal records, then publishes the tree. Returns the last record's number,

@@ -147,7 +147,6 @@ Result<Replay> replay_transaction(store::Store& store, const store::PrivateCopy&
     store::Applied applied =
         batch->apply(*operation, {head.writer, sets_time ? now : head.mtime}, annotate);
     if (applied.broken) return fail(applied.error, "cannot store a change");
-    if (is_own) batch->expect_removals();
 
     std::set<InodeNumber> others;
     for (const store::Change& change : applied.changes) {

@@ -49,7 +49,8 @@ bool is_replacement(const Save& save) {
 }
 
 /// The temporary file of a restore ends in a number that is no PID, and is the same each time. A lock
-/// in the restored content belongs to no running operation.
+/// in the restored content belongs to no running operation. The origin cannot replace this test: a
+/// shadow has none for another node's restores, or for those that earlier releases recorded.
 bool is_restored(const Save& save) { return save.hints.writer_pid > kLinuxPidMax; }
 
 bool is_in_place(const Save& save) {
