@@ -51,9 +51,6 @@ Status require_same_installation(const SourceTree& source, const store::Backup& 
 
 /// SQLite silently ignores the rest of a log that was cut, and so yields an older state.
 Status check_copied_wal(const std::string& wal) {
-    constexpr std::uint64_t kHeaderBytes = 32;
-    constexpr std::uint64_t kFrameHeaderBytes = 24;
-    constexpr std::size_t kPageSizeOffset = 8;
     const std::uint64_t bytes = store::file_bytes(wal);
     if (bytes == 0) {
         report({kOk, "note: " + wal +
@@ -61,18 +58,14 @@ Status check_copied_wal(const std::string& wal) {
                          "lacks the latest changes"});
         return {};
     }
-    const std::string header = CFSGATE_TRY(store::read_file(wal, kHeaderBytes));
-    const std::uint64_t excess =
-        header.size() < kHeaderBytes
-            ? bytes
-            : (bytes - kHeaderBytes) %
-                  (kFrameHeaderBytes + store::big_endian_at(header, kPageSizeOffset));
-    if (excess == 0) return {};
+    const std::string header = CFSGATE_TRY(store::read_file(wal, store::kWalHeaderBytes));
+    const std::uint64_t complete = store::complete_wal_bytes(header, bytes);
+    if (complete == bytes) return {};
     return fail(Errno::Invalid,
                 wal +
                     " is incomplete, so the database may lack many changes; copy both files again, "
                     "or to use the state before the cut, truncate the copy of the log to " +
-                    std::to_string(bytes - excess) +
+                    std::to_string(complete) +
                     " bytes and review it with diff --from: a file that was being written can be "
                     "empty or partial");
 }

@@ -11,8 +11,8 @@
 namespace cfsgate::store {
 namespace {
 
-constexpr std::size_t kWalHeaderBytes = 32;
 constexpr std::size_t kFrameHeaderBytes = 24;
+constexpr std::size_t kWalPageSizeOffset = 8;
 constexpr std::uint32_t kWalMagic = 0x377f0682;  // the lowest bit gives the checksum's byte order
 constexpr std::uint32_t kWalPageBytesMin = 512;
 constexpr std::uint32_t kWalPageBytesMax = 65536;
@@ -38,6 +38,12 @@ std::uint32_t big_endian_at(std::string_view bytes, std::size_t offset) {
     return value;
 }
 
+std::uint64_t complete_wal_bytes(std::string_view header, std::uint64_t bytes) {
+    if (header.size() < kWalHeaderBytes) return 0;
+    const std::uint64_t frame_bytes = kFrameHeaderBytes + big_endian_at(header, kWalPageSizeOffset);
+    return bytes - (bytes - kWalHeaderBytes) % frame_bytes;
+}
+
 Result<std::optional<WalReader>> WalReader::open(ReadAt read) {
     const std::string header = CFSGATE_TRY(read(0, kWalHeaderBytes));
     if (header.empty()) return std::optional<WalReader>();
@@ -45,7 +51,7 @@ Result<std::optional<WalReader>> WalReader::open(ReadAt read) {
     const std::uint32_t magic = big_endian_at(header, 0);
     reader.read_ = std::move(read);
     reader.salts_ = header.substr(16, 8);
-    reader.page_bytes_ = big_endian_at(header, 8);
+    reader.page_bytes_ = big_endian_at(header, kWalPageSizeOffset);
     reader.is_big_endian_ = (magic & 1U) != 0;
     reader.add_to_sum(reader.position_, std::string_view(header).substr(0, 24));
     if ((magic & ~1U) != kWalMagic || reader.position_.first_sum != big_endian_at(header, 24) ||

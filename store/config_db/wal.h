@@ -21,6 +21,11 @@ ReadAt read_at_descriptor(int fd, std::string path);
 /// The 32-bit number at `offset`.
 std::uint32_t big_endian_at(std::string_view bytes, std::size_t offset);
 
+inline constexpr std::size_t kWalHeaderBytes = 32;
+
+/// The size of a WAL of `bytes` without a final frame, or a header, that is incomplete.
+std::uint64_t complete_wal_bytes(std::string_view header, std::uint64_t bytes);
+
 /// Reads one *generation* of a WAL: the frames written between two resets. A reset gives the header new
 /// salts, and the next frames overwrite the old ones from the start.
 class WalReader {
