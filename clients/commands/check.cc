@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <cstdio>
 #include <optional>
 
 #include "clients/commands/command_table.h"
 #include "clients/instance/offline_store.h"
 #include "clients/terminal/output.h"
 #include "gateway/queries/queries.h"
+#include "store/base/display.h"
 #include "store/files/state_file.h"
 #include "store/model/digest.h"
 #include "store/rescue/checker.h"
@@ -31,15 +31,18 @@ void print_text(const json& answer) {
     const auto checked = responses::decode<responses::Checked>(answer);
     const bool whole = checked.scope == "directory";
     for (const auto& finding : checked.findings) print_line(finding.where + ": " + finding.what);
-    print_line(std::to_string(checked.findings.size()) + " findings in " +
+    print_line(counted(checked.findings.size(), "finding") + " in " +
                (whole ? "the store" : "the current state of the running daemon") + ": version " +
                std::to_string(checked.version) + ", " + std::to_string(checked.entries) +
-               " entries, " + std::to_string(checked.bytes) + " bytes, checksum " +
-               checked.checksum);
+               (checked.entries == 1 ? " entry, " : " entries, ") + counted(checked.bytes, "byte") +
+               ", checksum " + checked.checksum);
     if (!whole) return;
-    std::printf("journal: %s records in %s segments; %s snapshots; state %s\n",
-                answer["journal_records"].dump().c_str(), answer["journal_segments"].dump().c_str(),
-                answer["snapshots"].dump().c_str(), answer.value("state", "").c_str());
+    const auto count = [&](const char* key, std::string_view noun) {
+        return counted(answer.at(key).get<std::uint64_t>(), noun);
+    };
+    print_line("journal: " + count("journal_records", "record") + " in " +
+               count("journal_segments", "segment") + "; " + count("snapshots", "snapshot") +
+               "; state " + answer.value("state", ""));
 }
 
 /// For a tree.mdb whose damaged pages would end the program: checks everything else. Returns nothing if

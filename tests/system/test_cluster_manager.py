@@ -132,7 +132,8 @@ def test_a_host_joins_a_member_without_cfsgate():
         first.cfsgate("cluster", "create", "lab")
         first.exec("cp", cfs.program("cfsgate"), "/run/its-own", check=True)
         first.exec("mount", "--bind", "/bin/false", "/usr/bin/cfsgate", check=True)
-        assert "give n2 1 vote\n" in second.cfsgate("cluster", "join", "n1").stdout
+        said = second.cfsgate("cluster", "join", "n1").stdout
+        assert "give n2 1 vote\n" in said and "openvz" not in said and "store-before-join-" in said
         first.exec("umount", "/usr/bin/cfsgate", check=True)
         machines.agree(hosts.nodes, {"n1": 1, "n2": 1})
 

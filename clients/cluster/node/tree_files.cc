@@ -25,7 +25,8 @@ public:
         const nlohmann::json response = CFSGATE_TRY(request(requests::Ls{directory}));
         std::vector<TreeItem> items;
         for (const auto& entry : responses::decode<responses::Listing>(response).entries) {
-            items.push_back({entry.name, entry.kind == "directory"});
+            // The only links are the virtual ones to this node's directories.
+            if (entry.kind != "symlink") items.push_back({entry.name, entry.kind == "directory"});
         }
         return items;
     }

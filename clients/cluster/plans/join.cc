@@ -209,8 +209,8 @@ void plan_admission(Plan& plan, const ClusterState& state, const JoinContact& pe
         plan.notes.push_back("the QDevice does not vote for this node yet; on " + peer.host + ": " +
                              "cfsgate cluster qdevice-setup " + witness);
     }
-    plan.notes.push_back("this node's previous store is kept in " +
-                         std::string(default_paths::kState));
+    plan.notes.push_back("this node's previous store is kept in its state directory, as " +
+                         std::string(kJoinBackupPrefix) + "TIME");
 }
 
 }  // namespace

@@ -2,7 +2,6 @@
 #include "clients/cluster/plans/rename_node.h"
 
 #include <algorithm>
-#include <array>
 #include <cctype>
 #include <utility>
 
@@ -113,11 +112,8 @@ bool has_old_name(std::string_view text, const std::string& from, const std::str
 Status find_old_name(const TreeFiles& tree, const std::string& directory, const std::string& from,
                      const std::string& to, std::vector<std::string>& paths) {
     for (const TreeFiles::Item& item : CFSGATE_TRY(tree.list(directory))) {
-        // The virtual files, and the links to this node's directory.
-        if (directory.empty() &&
-            (item.name.starts_with('.') ||
-             contains(std::array{"local", "lxc", "openvz", "qemu-server"}, item.name)))
-            continue;
+        // The virtual files begin with a dot.
+        if (directory.empty() && item.name.starts_with('.')) continue;
         const std::string path = (directory.empty() ? "" : directory + "/") + item.name;
         if (item.is_directory) {
             CFSGATE_TRY(find_old_name(tree, path, from, to, paths));
