@@ -16,6 +16,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
 import cfs  # noqa: E402
 import ipc_client  # noqa: E402
+from random_faults.client import Fuse, Nfs  # noqa: E402
 
 GUESTS_PER_NODE = 100
 STORAGES = 8
@@ -33,6 +34,7 @@ class Services:
         self.node = socket.gethostname()
         self.first_guest = 100 + int(self.node[1:]) - 1
         self.client = ipc_client.Client()
+        self.files = {"fuse": Fuse(), "nfs": Nfs()}
         # RRD files accept one update for each second.
         self.clock = itertools.count(int(time.time()))
 
@@ -73,6 +75,14 @@ class Services:
         return [timed(cfs.replace,
                       f"/etc/pve/nodes/{self.node}/qemu-server/{self.first_guest}.conf",
                       content)]
+
+    def save_bytes(self, interface, size):
+        files, temporary = self.files[interface], f"bench.cfg.tmp.{os.getpid()}"
+        text = os.urandom(int(size) // 2).hex()
+        return [timed(lambda: (files.write(temporary, text), files.rename(temporary, "bench.cfg")))]
+
+    def read_saved(self, interface):
+        return [timed(self.files[interface].read, "bench.cfg")]
 
     def tasks(self, log_entries):
         """Publishes a full task list, and adds entries to the cluster log."""

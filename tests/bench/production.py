@@ -1,0 +1,107 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: Apache-2.0
+"""Measure saves, reads and memory under the conditions of production: three nodes with the
+packages' settings, HA heartbeats, 40 days of history and 0.25 ms per link.
+
+The clusters run at once and get operations in turn. pmxcfs has no NFS export, so those rows are
+compared with its mount. Requires root; everything runs in its own namespaces.
+"""
+import argparse
+import collections
+import contextlib
+import os
+import statistics
+import tempfile
+import time
+
+import report
+import rings
+import saves
+import servers
+from servers import cfs, cluster, say
+
+from harness import aged_stores
+
+GUESTS = 1000
+DELAY_MS = 0.25
+TURNS_PER_ROUND = 10
+# The lines for member.py. A read follows the save of its file.
+OPERATIONS = {
+    "Save 1 KB": "save_bytes fuse 1000",
+    "Read 1 KB": "read_saved fuse",
+    "Save 50 KB": "save_bytes fuse 50000",
+    "Save 500 KB": "save_bytes fuse 500000",
+    "Save 1 KB over NFS": "save_bytes nfs 1000",
+    "Read 1 KB over NFS": "read_saved nfs",
+    "List the guests": "guests",
+}
+
+
+def start_ring(stack, options, name, command):
+    directory = tempfile.mkdtemp(prefix="ring-", dir=options.directory)
+    ring = stack.enter_context(
+        cluster.Cluster(3, daemon_command=command, directory=directory, quick=False, token=3000))
+    aged_stores.install(ring, aged_stores.NEW if options.quick else aged_stores.FULL, GUESTS)
+    for node in ring.nodes:
+        if name == rings.PMXCFS:
+            cfs.cfsgate("export", "--state", node.disk(), f"{directory}/config.db", check=True)
+            os.rename(f"{directory}/config.db", f"{node.disk()}/config.db")
+        node.start_daemon(wait=False)
+    rings.await_members(ring)
+    stack.enter_context(saves.delayed_network(ring, DELAY_MS))
+    return ring
+
+
+def measure(options):
+    """Returns the samples by row and by server."""
+    default = [cfs.program("cfsgated"), "--foreground"]
+    commands = {"default": default,
+                "relaxed": [*default, "--ack", "delivery", "--durability", "relaxed"]}
+    if options.peer:
+        commands[rings.PMXCFS] = rings.pmxcfs(options)
+    figures = collections.defaultdict(lambda: {name: [] for name in commands})
+    with contextlib.ExitStack() as stack:
+        nodes = {name: start_ring(stack, options, name, command)[1]
+                 for name, command in commands.items()}
+        members = [(name, stack.enter_context(rings.member(node))) for name, node in nodes.items()]
+        os.sync()
+        say("measuring")
+        for _ in range(2 if options.quick else TURNS_PER_ROUND * options.rounds):
+            members.append(members.pop(0))
+            for row, line in OPERATIONS.items():
+                for name, ask in members:
+                    time.sleep(saves.PAUSE_SECONDS)
+                    figures[f"{row}, ms"][name] += ask(
+                        line.replace("nfs", "fuse") if name == rings.PMXCFS else line)
+        for name, node in nodes.items():
+            for row, size in zip(("Private", "Resident"), servers.memory(node.daemon.pid)):
+                figures[f"{row} memory, MiB"][name].append(size)
+    return figures
+
+
+def cell(samples, name):
+    median = statistics.median(samples[name])
+    if name == rings.PMXCFS or rings.PMXCFS not in samples:
+        return report.number(median)
+    return f"{report.number(median)} ({median / statistics.median(samples[rings.PMXCFS]):.2f})"
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    servers.add_options(parser)
+    options = parser.parse_args()
+    servers.in_own_mounts()
+    servers.check_options(options)
+    os.environ["CFSGATE_BUILD"] = options.build
+    text = report.Report(options, "Under the conditions of production")
+    figures = measure(options)
+    text.raw.update(figures)
+    names = list(next(iter(figures.values())))
+    text.add(report.table(["median (: pmxcfs)", *names], [
+        [row, *(cell(samples, name) for name in names)] for row, samples in figures.items()]))
+    text.write("production")
+
+
+if __name__ == "__main__":
+    main()
