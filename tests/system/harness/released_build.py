@@ -65,8 +65,8 @@ def _configure(commit, base):
     source, build = base / "source", base / "build"
     source.mkdir(exist_ok=True)
     # The files get the commit's time, so unpacking them again does not cause a rebuild.
-    _git("archive", "--output", base / "source.tar", commit, check=True)
-    cfs.run("tar", "-xf", base / "source.tar", "-C", source, check=True)
+    _git("archive", "--output", base / "source.tar", commit, check=True, timeout=300)
+    cfs.run("tar", "-xf", base / "source.tar", "-C", source, check=True, timeout=300)
     (base / "source.tar").unlink()
     cfs.run("cmake", "-S", source, "-B", build, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug",
             "-DCMAKE_CXX_FLAGS_DEBUG=-g0", "-DCMAKE_INSTALL_PREFIX=/usr", "-DCFSGATE_ONE_PIECE=ON",
