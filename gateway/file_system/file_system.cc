@@ -401,6 +401,7 @@ Result<std::string> FileSystem::read(const OpenFile& file, std::uint64_t offset,
         if (inode.error().code != Errno::NotFound) return tl::unexpected(inode.error());
         return open_files_->read(number, offset, count);
     }
+    if (file.is_displaced()) return fail(Errno::StaleHandle);
     const std::string_view content = CFSGATE_TRY(view->content(*inode));
     if (offset >= content.size()) return std::string();
     return std::string(content.substr(offset, count));

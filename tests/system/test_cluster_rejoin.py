@@ -189,6 +189,8 @@ def test_a_write_does_not_reach_the_file_that_has_its_inode_number_after_a_split
         await_group(*ring.nodes)
         with cfs.raises(errno.ESTALE):
             file.write(b"FUSE")
+        with cfs.raises(errno.ESTALE):
+            file.read(100)
         assert nfs.ask("write", handle, 0, b"NFS")["status"] == nfs_rpc.STALE
         assert nfs.ask("write", nfs.walk("winner"), 6, b"!")["status"] == nfs_rpc.OK
         cfs.write(f"{n3.tree}/winner", b"!", os.O_WRONLY | os.O_APPEND)
