@@ -40,7 +40,7 @@ def test_the_history_survives_a_reboot_and_the_switch(proxmox, n1):
     assert n1("stat -c '%U %a' /var/lib/cfsgate-shadow") == "root 700"
     pid = n1.unit("cfsgate-shadow", "MainPID")
     assert "Read-only" in n1(f"! nsenter -t {pid} -m touch /var/lib/pve-cluster/config.db 2>&1")
-    n1("cfsgate undo --yes datacenter.cfg 2>&1 || true")
+    n1("cfsgate undo --yes datacenter.cfg")
     assert n1("cat /etc/pve/datacenter.cfg") == "keyboard: de", "the unit cannot reach the mount"
     save(n1, "it")
 
