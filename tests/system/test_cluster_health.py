@@ -83,6 +83,7 @@ def test_an_edit_keeps_the_vote_of_the_qdevice():
                          link["connected"] and link["node"] == 2
                          for link in machines.status(first)["links"]),
                      "n1 has quorum through the QDevice", 60, every=0.5)
+        await_group(first)
         done = attempt(before.replace("model: net", heuristics.format(30)), "--allow", "outdated")
         assert "would lose quorum" in done.stdout, done.stdout
         assert has_vote(first) and machines.status(first)["quorate"]

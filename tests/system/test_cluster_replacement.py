@@ -6,6 +6,7 @@ import pytest
 
 import cluster
 import machines
+from harness.forks import await_group
 
 pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster"),
               pytest.mark.long, pytest.mark.seconds(900)]
@@ -33,7 +34,7 @@ def test_a_dead_node_is_replaced_without_logging_in_to_the_qnetd_server():
         cluster.wait_for(lambda: not machines.nodes(first)["n2"][1] and not any(
             link["connected"] and link["node"] == 2 for link in machines.status(first)["links"]),
             60, "n2 is gone", every=0.5)
-        cluster.wait_for(lambda: machines.status(first)["quorate"], 60, "n1 has quorum")
+        await_group(first)
 
         refused = third.cfsgate("cluster", "join", "n1", check=False)
         assert refused.returncode == 1 and "cfsgate cluster remove n2" in refused.stdout

@@ -20,20 +20,20 @@ def save(host, path, text):
 
 def test_undo_takes_the_lock_on_the_guests_node(proxmox):
     n1, n2 = scenarios.start(proxmox, scenarios.two_nodes, "n1", "n2")
-    for cores in (1, 2):
-        save(n1, GUEST, f"cores: {cores}")
+    for name in ("old", "new"):  # a setting that can be undone while the guest may be running
+        save(n1, GUEST, f"name: {name}")
     n2(f"mkdir -p $(dirname {LOCK}); systemd-run --unit=task flock {LOCK} sleep 600")
     outcomes.wait_for(lambda: n2(f"flock -n {LOCK} true || echo held"), "the task has the lock")
     assert "cannot lock guest 100 on n2" in n1(f"! cfsgate undo {GUEST} 2>&1")
 
     n2("systemctl stop task")
     assert "not taken" not in n1(f"cfsgate undo {GUEST} 2>&1")
-    assert n1(f"cat {GUEST}") == "cores: 1"
+    assert n1(f"cat {GUEST}") == "name: old"
     n2(f"flock -w 10 {LOCK} true")
 
     n2("systemctl stop ssh.service ssh.socket || true")
     assert "the lock of guest 100 on n2 was not taken" in n1(f"cfsgate undo {GUEST} 2>&1")
-    assert n1(f"cat {GUEST}") == "cores: 2"
+    assert n1(f"cat {GUEST}") == "name: new"
 
 
 def test_a_trial_outlasts_a_reboot_and_waits_for_quorum(proxmox):
