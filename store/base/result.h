@@ -4,6 +4,7 @@
 
 #include <string>
 #include <tl/expected.hpp>
+#include <type_traits>
 #include <utility>
 
 #include "store/base/errno.h"
@@ -19,8 +20,33 @@ struct Error {
 /// [[nodiscard]], so a dropped error would pass in silence.
 template <class T>
 class [[nodiscard]] Result : public tl::expected<T, Error> {
+    using Base = tl::expected<T, Error>;
+
 public:
     using tl::expected<T, Error>::expected;
+
+    Result() = default;
+    Result(Result&&) = default;
+    Result& operator=(Result&&) = default;
+    /// tl::expected copies inside noexcept functions, so a failed allocation would abort the process.
+    Result(const Result& other)
+        requires std::is_copy_constructible_v<Base>
+        : Base(copy_of(other)) {}
+    Result& operator=(const Result& other)
+        requires std::is_copy_assignable_v<Base>
+    {
+        return *this = Result(other);
+    }
+
+private:
+    static Base copy_of(const Base& other) {
+        if (!other) return Base(tl::unexpect, other.error());
+        if constexpr (std::is_void_v<T>) {
+            return Base();
+        } else {
+            return Base(tl::in_place, *other);
+        }
+    }
 };
 
 using Status = Result<void>;

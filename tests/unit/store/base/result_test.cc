@@ -3,6 +3,7 @@
 
 #include <cerrno>
 #include <memory>
+#include <new>
 
 #include <gtest/gtest.h>
 
@@ -67,6 +68,22 @@ TEST(ResultTest, TryWorksWithoutAValue) {
 }
 
 TEST(ResultTest, TryMovesTheValue) { EXPECT_EQ(*take_owner(), 7); }
+
+TEST(ResultTest, ACopyThatThrowsDoesNotAbort) {
+    struct TooLarge {
+        TooLarge() = default;
+        TooLarge(const TooLarge&) { throw std::bad_alloc(); }
+        TooLarge(TooLarge&&) = default;
+        TooLarge& operator=(const TooLarge&) = default;
+        TooLarge& operator=(TooLarge&&) = default;
+    };
+    const Result<TooLarge> value;
+    Result<TooLarge> target = fail(Errno::Busy, "kept");
+    EXPECT_THROW((void)Result<TooLarge>(value), std::bad_alloc);
+    EXPECT_THROW(target = value, std::bad_alloc);
+    const Result<TooLarge> copy = target;
+    EXPECT_EQ(copy.error().detail, "kept");
+}
 
 TEST(ResultTest, PosixFailureHoldsCodeAndText) {
     const Status status = fail_posix(ENOENT, "open x");
