@@ -328,8 +328,10 @@ Result<TakeoverReport> StoreImpl::perform(const Takeover& takeover) {
     return report;
 }
 
-Status StoreImpl::sync(Sequence upto) {
-    if (!needs_flush(upto)) return {};
+Status StoreImpl::sync(Sequence upto) { return needs_flush(upto) ? flush(upto) : Status(); }
+
+Status StoreImpl::flush(Sequence upto) {
+    if (journal_->synced() >= upto) return {};
     const auto synced = journal_->sync();
     if (!synced) {
         consider(synced.error());
@@ -363,7 +365,10 @@ StoreImpl::StoreImpl(StoreOptions options, Logger log)
       checkpoints_(tree_, state_.own_files(), options_.checkpoint_after),
       past_(options_, state_, tree_, log_, [this] { return need_whole_tree(); }) {}
 
-StoreImpl::~StoreImpl() {
+StoreImpl::~StoreImpl() { stop_threads(); }
+
+void StoreImpl::stop_threads() {
+    past_.cancel_retention();
     checkpoints_.stop();
     maintenance_.stop();
     recovery_.stop();
@@ -443,9 +448,7 @@ Status StoreImpl::leave_clean() {
 }
 
 Result<Store::Ending> StoreImpl::end(Ending wanted) {
-    checkpoints_.stop();
-    maintenance_.stop();
-    recovery_.stop();
+    stop_threads();
     if (tree_.watch().is_suspected()) examine_tree();
     // The next start needs `state` and the segment, unless a clean stop vouches for tree.mdb.
     if (wanted == Ending::Handover && check_files() && need_whole_tree() && !failure() &&

@@ -157,6 +157,8 @@ public:
     /// Any thread; callers that overlap share one flush. Errors: InputOutput: the store is then in
     /// its error state and refuses changes.
     virtual Status sync(Sequence upto) = 0;
+    /// As sync(), but it flushes in both modes. For a file that must not be ahead of the journal.
+    virtual Status flush(Sequence upto) = 0;
     /// Whether sync() has something to wait for.
     virtual bool needs_flush(Sequence upto) const = 0;
 

@@ -80,7 +80,7 @@ Result<LineageWrite> LineageKeeper::prepare(LineageWrite::Wait wait) {
 /// The journal comes first, so that the file never describes changes that a power failure removes.
 Result<bool> LineageKeeper::write(const LineageWrite& due) {
     CFSGATE_TRY(store_.check_files());
-    CFSGATE_TRY(store_.sync(due.file.record.sequence));
+    CFSGATE_TRY(store_.flush(due.file.record.sequence));
     const MutexLock lock(file_mutex_);
     if (due.number <= last_write_) return !has_failed_;  // that write includes this one
     last_result_ = contain("writing the lineage",

@@ -71,7 +71,8 @@ Status LiveSaves::set_aside_foreign(Sequence current) const {
 }
 
 bool LiveSaves::condense(Sequence upto) {
-    CondenseOptions condensing{.ignored = options_.ignored, .now = options_.clock()};
+    CondenseOptions condensing{
+        .ignored = options_.ignored, .now = options_.clock(), .cancelled = &cancelled_};
     condensing.file_seconds = options_.journal_keep_seconds / std::int64_t{kSavesFilesPerLimit};
     condensing.file_bytes =
         std::min(condensing.file_bytes, options_.journal_keep_bytes / kSavesFilesPerLimit);
@@ -79,6 +80,7 @@ bool LiveSaves::condense(Sequence upto) {
         condensing.free_bytes_min = std::min(space->capacity / 2, kSavesFreeBytesMin);
     }
     const Status done = condense_history(state_.source(), upto, condensing);
+    if (!done && cancelled_) return false;
     const MutexLock lock(mutex_);
     const bool failed_before = reach_.failure.has_value();
     reach_.failure.reset();

@@ -2,6 +2,7 @@
 // The condensed history of a running store.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -15,7 +16,8 @@
 
 namespace cfsgate::store {
 
-/// Threads: reach() from any; the other calls must not overlap with each other or with a purge.
+/// Threads: reach() and cancel() from any; the other calls must not overlap with each other or with
+/// a purge.
 class LiveSaves {
 public:
     /// Borrows the options and the state.
@@ -29,6 +31,9 @@ public:
     /// Condenses the journal up to a snapshot. Returns whether the journal may expire. After a
     /// failure it is kept for one more attempt, unless the disk is full.
     bool condense(Sequence upto) CFSGATE_EXCLUDES(mutex_);
+    /// Ends a running condense() and all later ones, which can take minutes after many partial
+    /// writes to large files. The journal stays, and the next process continues at its next snapshot.
+    void cancel() { cancelled_ = true; }
 
     /// The time before which history is too old now (store/history/age_limit.h).
     Result<std::int64_t> advance_cutoff() CFSGATE_EXCLUDES(mutex_);
@@ -52,6 +57,7 @@ private:
     const LiveState& state_;
     Logger log_;
     AgeLimit age_limit_;
+    std::atomic<bool> cancelled_{false};
     mutable Mutex mutex_;
     HistoryReach reach_ CFSGATE_GUARDED_BY(mutex_);
 };

@@ -41,6 +41,7 @@ public:
     Result<std::unique_ptr<Batch>> begin() override;
     Result<TakeoverReport> take_over(const Takeover& takeover) override;
     Status sync(Sequence upto) override;
+    Status flush(Sequence upto) override;
     bool needs_flush(Sequence upto) const override;
     std::optional<std::string> failure() const override { return health_.failure(); }
     std::optional<std::string> trouble() const override { return health_.trouble(); }
@@ -87,6 +88,7 @@ private:
                             const std::vector<InodeNumber>& changed, bool has_configuration);
     /// Writes snapshots, makes the next journal segment, and looks for damage, so that no caller has to.
     void maintain();
+    void stop_threads();
 
     /// A change could not be stored; the store may have to refuse more of them.
     void consider(const Error& error);

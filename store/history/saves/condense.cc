@@ -34,6 +34,8 @@ public:
     }
 
     Status add(std::vector<Save>& saves, const HistoryPoint& reached) {
+        if (options_.cancelled != nullptr && *options_.cancelled)
+            return fail(Errno::Interrupted, "condensing was cancelled");
         for (Save& save : saves) {
             bytes_ += weight_of(save);
             saves_.push_back(std::move(save));

@@ -2,6 +2,7 @@
 // Copies the saves out of the journal before it expires, and decides when they expire themselves.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -21,6 +22,8 @@ struct CondenseOptions {
     /// With less free space, condensing stops with NoSpace. The journal grows meanwhile and cannot
     /// expire, and new changes matter more than old ones.
     std::uint64_t free_bytes_min = 0;
+    /// Once this is true, condensing stops with Interrupted at the next save.
+    const std::atomic<bool>* cancelled = nullptr;
 };
 
 /// A tracker at the end of the saves, or after the record `end` if that is later. If that state is

@@ -198,6 +198,20 @@ TEST_F(LineageKeeperTest, ACrashAfterATakeoverKeepsTheWinnersLineage) {
     EXPECT_TRUE(contains(before.lineage, n3.claim().lineage, n3.version()));
 }
 
+TEST_F(LineageKeeperTest, TheFileIsNotAheadOfARelaxedJournal) {
+    n1.keeper.reset();
+    n1.store.reset();
+    n1.directory.options.durability = store::Durability::Relaxed;
+    n1.store = n1.directory.open();
+    n1.start();
+    sync({&n1, &n2, &n3});
+    save("a", "new");
+    sync({&n1, &n2});
+    const LineageFile file = test::take(read_lineage_file(n1.directory.path()));
+    EXPECT_EQ(file.record.sequence, n1.store->journal_status().appended);
+    EXPECT_EQ(file.record.sequence, n1.store->journal_status().synced);
+}
+
 TEST_F(LineageKeeperTest, AChangeByAnotherProgramVoidsTheLineage) {
     test::take(n1.keeper.value().close());
     n1.start();

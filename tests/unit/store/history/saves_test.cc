@@ -151,6 +151,19 @@ TEST_F(SavesTest, SavesTakeAtMostHalfOfTheSizeLimit) {
     EXPECT_FALSE(reach.is_complete);
 }
 
+TEST_F(SavesTest, AClosingStoreNeitherCondensesNorExpiresTheJournal) {
+    save("storage.cfg", "kept");
+    const std::uint64_t condensed = store->past().reach().condensed_bytes;
+    ASSERT_EQ(take(store->end(Store::Ending::Handover)), Store::Ending::Handover);
+    take(store->past().write_snapshot());
+    EXPECT_EQ(store->past().reach().condensed_bytes, condensed);
+    EXPECT_FALSE(store->past().reach().failure);
+
+    restart();
+    expire_journal();
+    EXPECT_EQ(edits({.path = "storage.cfg"}), EditLines{"create storage.cfg: - > kept"});
+}
+
 TEST(SavesExpiry, AClockThatWasWrongDoesNotExpireRecentSaves) {
     const auto part = [](const char* name, std::int64_t written, std::uint32_t last_change) {
         return SavesPart{name, {0, {}, {{}, {}, last_change}, 0, written}, 10};
