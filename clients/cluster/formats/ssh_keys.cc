@@ -112,13 +112,12 @@ std::string ssh_remedy(const std::string& host, std::string_view error) {
     if (has("Could not resolve")) return "add " + host + " to /etc/hosts here";
     if (is_ssh_unreachable(error))
         return "check that " + host + " is up and that its sshd is reachable";
-    const std::string copy = "run 'ssh-copy-id root@" + host + "' here, or, if " + host +
+    const std::string copy = "run here: `ssh-copy-id root@" + host + "`; or, if " + host +
                              " does not accept root's password, append this host's public key to "
                              "/root/.ssh/authorized_keys there";
     if (!has("Host key") && !has("HOST IDENTIFICATION")) return copy;
-    return "if its host key has changed for a known reason, remove the old one with 'ssh-keygen "
-           "-R " +
-           host + "'; then " + copy;
+    return "if its host key has changed for a known reason, remove the old one: `ssh-keygen -R " +
+           host + "`; then " + copy;
 }
 
 }  // namespace cfsgate::clients

@@ -13,6 +13,7 @@
 namespace cfsgate::clients {
 
 /// What lets root log in to `host`, after ssh has failed with `error`. ssh does not translate it.
+/// Commands are in backquotes, as in the remedy of a finding.
 std::string ssh_remedy(const std::string& host, std::string_view error);
 /// Whether the error shows that no sshd was reached, so that keys are not the cause.
 bool is_ssh_unreachable(std::string_view error);

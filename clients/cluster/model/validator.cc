@@ -163,6 +163,7 @@ std::vector<Problem> problems_of_reachability(const ClusterState& state, const P
         if (state.node(name).ssh != Health::Down) continue;
         Problem problem{"ssh", "cannot reach " + name + " over SSH: " + state.node(name).ssh_error,
                         ssh_remedy(name, state.node(name).ssh_error)};
+        std::erase(problem.cure, '`');
         if (i >= with_actions) problem.text += " (needed for a rollback if the cluster partitions)";
         if (find_member(members, name) != nullptr) {
             problem.cure += "; on Proxmox VE, run 'pvecm updatecerts' here and on " + name;

@@ -102,7 +102,7 @@ std::vector<MemberSshCheck> check_member_ssh(const SshClient& ssh,
                                               : ssh.probe(member, kLoginTestTimeout));
         if (result.error.empty()) return result;
         result.next_step = is_proxmox && !is_ssh_unreachable(result.error)
-                               ? "run 'pvecm updatecerts' here and on " + member.name
+                               ? "run here and on " + member.name + ": `pvecm updatecerts`"
                                : ssh_remedy(member.name, result.error);
         return result;
     };
