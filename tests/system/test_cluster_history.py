@@ -3,13 +3,16 @@
 what one machine could have shown them.
 
 Changes, and reads after a sync, must be linearizable. Reads without a sync may be old, but never
-go back on one node. Two things are left out of the histories, since they are no promise:
+go back on one node. Three things are left out of the histories, since they are no promise:
 
 - Refusals by name (EEXIST, ENOENT): the kernel remembers names for 0.4 s and answers by itself.
 - What the node that is cut off by the partition is told at that moment: corosync gives it messages
   that nobody else has got. Such changes count as perhaps done, and are counted.
+- The end of a longer text that remains after an overwrite, if the manual says that the truncation
+  can precede the write (docs/reference/guarantees.md).
 """
 import contextlib
+import dataclasses
 import errno
 import os
 import random
@@ -29,6 +32,7 @@ SECONDS = 120 if cfs.LONG else 20
 WORKERS = 2  # on each node
 KEYS = 4     # of each kind
 CUT = 3      # the node that the partition cuts off
+SLOW_OPEN = 0.2  # seconds
 # Nothing has happened, or it is not known whether.
 REFUSED = (errno.EACCES, errno.EBUSY, errno.EEXIST, errno.ENOENT, errno.ESTALE)
 
@@ -52,6 +56,7 @@ class Worker:
         self.count = 0
         self.history = []
         self.reads = []  # without sync: (key, begin, end, number)
+        self.overwrites = []  # (key, value, begin, the end of the open, end)
         self.failures = {}
 
     # Around each call
@@ -89,15 +94,16 @@ class Worker:
         key = f"register-{self.random.randrange(KEYS)}"
         self.count += 1
         # Other lengths in the long run only: a read beside a write may end where the old text did.
-        value = f"{self.who}:{self.count:0{1 if cfs.LONG else 6}}"
+        value = f"{self.who}:{self.count:0{1 if cfs.LONG else 6}};"
         begin = time.monotonic()
-        opened = False
+        opened = None
         try:
             descriptor = os.open(key, os.O_WRONLY | os.O_TRUNC, dir_fd=self.folder)
-            opened = True
+            opened = time.monotonic()
             try:
                 os.write(descriptor, value.encode())
             finally:
+                self.overwrites.append([key, value, begin, opened, time.monotonic()])
                 os.close(descriptor)
         except OSError as error:
             if opened or error.errno not in REFUSED:
@@ -213,7 +219,7 @@ class Worker:
                 self.folder = None
             time.sleep(self.random.random() * 0.02)
         return {"history": self.history, "reads": self.reads, "failures": self.failures,
-                "node": self.node.number}
+                "overwrites": self.overwrites, "node": self.node.number}
 
 
 def prepare(node):
@@ -292,6 +298,28 @@ def without_unseen_truncations(operations):
                    for read in seen.get(one.key, []))]
 
 
+def written_in_two_steps(answers):
+    """The values of overwrites with a slow open, or beside another one on the same node."""
+    found = set()
+    for number in NODES:
+        local = [one for answer in answers if answer["node"] == number
+                 for one in answer["overwrites"]]
+        for key, value, begin, opened, end in local:
+            beside = (other[0] == key and other[1] != value and other[2] < end and other[4] > begin
+                      for other in local)
+            if opened - begin > SLOW_OPEN or any(beside):
+                found.add(value)
+    return found
+
+
+def without_remains(operation, values):
+    """A read of one of these values counts as such, even if the end of a longer one follows."""
+    if operation.kind != "read":
+        return operation
+    first = "".join(operation.value.partition(";")[:2])
+    return dataclasses.replace(operation, value=first) if first in values else operation
+
+
 def run_all(ring):
     until = time.monotonic() + SECONDS
     children = cfs.Children()
@@ -340,6 +368,8 @@ def test_what_three_nodes_see_is_one_history(has_slow_disk):
         print(f"{len(operations)} operations, {left_out} at the moment of the cut, "
               f"failures: {failures}")
         assert sum(one.certain for one in operations) > SECONDS * 20
+        in_two_steps = written_in_two_steps(answers)
+        operations = [without_remains(one, in_two_steps) for one in operations]
         began = time.monotonic()
         found = check(models(), without_unseen_truncations(operations))
         print(f"checked in {time.monotonic() - began:.1f} s")

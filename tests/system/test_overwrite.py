@@ -272,6 +272,15 @@ def test_a_truncation_takes_nothing_that_another_process_has_written_after_it(fo
         assert cfs.read(f"{folder}/f") == expected, flags
 
 
+def test_overlapping_overwrites_combine_as_on_a_local_file_system(folder):
+    cfs.write(f"{folder}/f", b"old content")
+    first = os.open(f"{folder}/f", os.O_WRONLY | os.O_TRUNC)
+    cfs.in_child(write_through, f"{folder}/f", os.O_TRUNC)
+    os.write(first, b"N")
+    os.close(first)
+    assert cfs.read(f"{folder}/f") == b"New"
+
+
 def test_two_truncations_of_a_thread_take_nothing_either(folder):
     paths = [f"{folder}/a", f"{folder}/b"]
     for path in paths:
