@@ -118,6 +118,9 @@ bool Process::sabotage_work(replication::Work& work) {
     auto* const change = std::get_if<replication::OrderedChange>(&work);
     if (setup_.sabotage == Sabotage::FirstLabel && change != nullptr && !has_begun_without_quorum_)
         change->basis = replication::Basis::Majority;
+    // A writer reports its own flush past sabotage_answer(), so it would still ask for real seals.
+    auto* const seal = std::get_if<replication::Seal>(&work);
+    if (setup_.sabotage == Sabotage::NoSeal && seal != nullptr) seal->version = {};
     auto* begin = std::get_if<replication::BeginEpoch>(&work);
     auto* const commit = std::get_if<replication::Commit>(&work);
     if (commit != nullptr && commit->begin) begin = &*commit->begin;
