@@ -2,8 +2,8 @@
 """A clean Debian of this machine's release that boots with systemd, in a guest kernel (guest.py).
 
 Its disk is made once, by mmdebstrap from the mirror that apt has here, and kept in /var/tmp. A guest
-writes to a copy of its own, so every one begins clean. It has no network: what an installation
-needs was downloaded with the disk.
+writes to a copy of its own, so every one begins clean. It has no network: the disk has the package's
+dependencies installed, and what else a test installs was downloaded with it.
 
     with debian_guest.DebianGuest(see=[folder]) as host:
         host.run("systemctl is-system-running")          # a script for bash, as root
@@ -88,6 +88,9 @@ def _hooks(folder, package):
         'echo "127.0.0.1 localhost" >"$1/etc/hosts"; echo pve1 >"$1/etc/hostname"',
         'echo "127.0.1.1 pve1" >>"$1/etc/hosts"',
         f'cp "{package}" "$1/tmp/package.deb"',
+        # Installing them in the guest would take most of each test's time.
+        'chroot "$1" apt-get satisfy --yes --no-install-recommends '
+        f'"$(dpkg-deb --field "{package}" Depends)"',
         'chroot "$1" apt-get install --yes --no-install-recommends --download-only '
         f'/tmp/package.deb {" ".join(DOWNLOADED)}',
         'rm "$1/tmp/package.deb"',
