@@ -30,9 +30,11 @@ def test_broken_ssh_is_reported_and_does_not_delay_corosync(debian):
 def test_members_that_are_off_are_asked_once_before_corosync_starts(debian):
     n1, n2 = scenarios.start(debian, scenarios.two_nodes, "n1", "n2")
     n2.power_off()
-    n1("""printf '#!/bin/sh\\necho >>/run/attempts; exec /usr/bin/ssh "$@"\\n' >/usr/local/bin/ssh
-          chmod +x /usr/local/bin/ssh; ip neighbour flush all; systemctl restart corosync""")
-    assert n1("wc -l </run/attempts") == "1"
+    n1("cat >/usr/local/bin/ssh; chmod +x /usr/local/bin/ssh",
+       '#!/bin/sh\ncat /proc/self/cgroup >>/run/attempts; exec /usr/bin/ssh "$@"\n')
+    # As at boot: ssh would fail early if it joined an ARP request of the running corosync.
+    n1("systemctl stop corosync; ip neighbour flush all; systemctl start corosync")
+    assert n1("grep -c '^0::.*corosync.service' /run/attempts") == "1"
 
 
 def test_a_node_that_was_off_during_a_join_returns(lab):

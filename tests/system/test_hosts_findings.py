@@ -46,10 +46,12 @@ def override(host, unit, *lines):
 
 def test_an_edit_of_config_db(lab, n1):
     n1(f"""apt install sqlite3; sed -i '1i config-db = keep' {SETTINGS}; echo 1 >/etc/pve/edited
-           systemctl restart {lab.profile.unit}
-           sqlite3 -cmd '.timeout 10000' {DATABASE} \\
-               "UPDATE tree SET data = '2' WHERE name = 'edited'"
-           date >/etc/pve/later""")
+           systemctl restart {lab.profile.unit}""")
+    sqlite = f"sqlite3 -cmd '.timeout 10000' {DATABASE}"
+    cfs.wait_for(lambda: n1(sqlite, "SELECT data FROM tree WHERE name = 'edited';") == "1",
+                 "config.db has the file", 60, every=0.5)
+    n1(sqlite, "UPDATE tree SET data = '2' WHERE name = 'edited';")
+    n1("date >/etc/pve/later")
     findings.cure(n1, "config-db-edited", "systemctl")
     assert n1("cat /etc/pve/edited") == "2"
 

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The shadow's unit and packaging on a real host.
 
-The stand-in writes config.db only when it stops.
+The stand-in writes config.db only when it stops, so an undo through the unit needs a real pmxcfs.
+test_hosts_getting_started.py has that.
 """
 import json
 
@@ -40,8 +41,6 @@ def test_the_history_survives_a_reboot_and_the_switch(proxmox, n1):
     assert n1("stat -c '%U %a' /var/lib/cfsgate-shadow") == "root 700"
     pid = n1.unit("cfsgate-shadow", "MainPID")
     assert "Read-only" in n1(f"! nsenter -t {pid} -m touch /var/lib/pve-cluster/config.db 2>&1")
-    n1("cfsgate undo --yes datacenter.cfg")
-    assert n1("cat /etc/pve/datacenter.cfg") == "keyboard: de", "the unit cannot reach the mount"
     save(n1, "it")
 
     scenarios.install_cfsgate(proxmox, [n1])
