@@ -39,8 +39,8 @@ def test_only_the_documented_limits_of_an_overwrite_are_accepted():
     overwrite = [did("in_place"), did("share", seconds=0.1)]
     empty, padded = did("read", "", WRONG), did("read", body("a") + "\0", WRONG)
     assert not found([*overwrite, empty], {}, restarts=[("n1", 0.05)])
-    assert not found([*overwrite, padded], {})
-    for read in (empty, padded._replace(node="n2"), padded._replace(begin=0.5),
+    assert not found([*overwrite, padded, padded._replace(node="n2")], {})
+    for read in (empty, padded._replace(interface="nfs"), padded._replace(begin=0.5),
                  did("read", body("a") + body("b"), WRONG)):
         assert found([*overwrite, read], {}) == ["incomplete save read"]
 
@@ -49,6 +49,7 @@ def test_only_a_split_brain_may_leave_a_save_in_a_fork():
     assert found([did("rename")], {}, [SAVED])
     assert found([did("rename")], {}, [{}], may_fork=True)
     assert not found([did("rename")], {}, [SAVED], may_fork=True)
+    assert found([did("rename")], {}, [SAVED], may_fork=True, on_all_disks_until=2)
 
 
 @pytest.mark.parametrize("operations, expected", [

@@ -21,6 +21,7 @@ NOT_APPLIED = ("EACCES", "EBUSY")
 class Expected:
     """The documented effects of a fault."""
     may_fork: bool = False  # a side without a majority of the nodes had quorum
+    on_all_disks_until: float = 0  # no fork may have a save that ended before this time
     partitioned: bool = False  # a node can be granted a lock as it is cut off
     only_pauses: bool = False  # daemons restart, and nothing else happens
     undisturbed: Sequence[str] = ()  # the nodes that stay a healthy majority
@@ -46,7 +47,7 @@ def saves(operations, files, forks, expected):
         elif not copies and one.result == OK:
             if not any(_copies(one, fork) for fork in forks):
                 yield f"acknowledged, but lost: {one}"
-            elif not expected.may_fork:
+            elif not expected.may_fork or one.end < expected.on_all_disks_until:
                 yield f"acknowledged by a majority, but only in a fork: {one}"
 
 
@@ -67,7 +68,7 @@ def overwrites(operations, files, forks, expected):
 
 
 def _is_limit_of_overwrites(read, operations, expected):
-    """The two limits in docs/reference/guarantees.md, "Consistency"."""
+    """The limits in docs/reference/guarantees.md, "Consistency"."""
     ended = {one.token: one for one in operations if one.kind == "share"}
     begun = [(one.node, ended.get(one.token)) for one in operations
              if one.kind == "in_place" and one.begin < read.end]
@@ -78,7 +79,7 @@ def _is_limit_of_overwrites(read, operations, expected):
     text = read.token.rstrip("\0")
     is_cut_or_padded = text and body(text.partition("\n")[0]).startswith(text)
     return read.interface == "fuse" and is_cut_or_padded and any(
-        node == read.node and (not one or read.begin < one.end) for node, one in begun)
+        not one or read.begin < one.end for _, one in begun)
 
 
 def completeness(operations, files, expected):

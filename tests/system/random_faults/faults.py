@@ -12,6 +12,7 @@ from random_faults.hosts import SECONDS, Node, each
 KINDS = ("kill", "handover", "freeze", "kill_corosync", "partition", "reboot", "shut_down_all",
          "power_cut", "blackout", "blackout_after_handover", "blackout_in_partition",
          "stale_nodes_first", "lose_disk", "force_minority", "force_survivor")
+KINDS_THAT_SPARE_COROSYNC = ("kill", "handover", "freeze", "upgrade")
 
 
 def kinds_for(nodes):

@@ -12,6 +12,8 @@ from harness import packaged, power_cuts
 from random_faults import client
 
 SECONDS = 120
+# corosync 3.1 can abort if a QDevice registers while two nodes form their first ring.
+COROSYNC_BUG = "votequorum_nodeinfo: Assertion `sender_node != NULL' failed."
 
 
 def each(action, nodes):
@@ -100,8 +102,17 @@ class Node(power_cuts.Node):
         """Also a read barrier, and one that pmxcfs has too."""
         return not cfs.errno_of(cfs.write, f"{self.tree}/probe.tmp.{self.number}", b"x")
 
+    def _restart_corosync_after_its_bug(self):
+        if self.corosync.alive():
+            return
+        assert self.log("corosync").rstrip().endswith(COROSYNC_BUG), self.log("corosync")
+        print(f"    corosync aborted on {self.name}: {COROSYNC_BUG}", flush=True)
+        self.qdevice.end()
+        self.start_corosync()
+
     def is_in_group_of(self, count):
         self.check_alive()
+        self._restart_corosync_after_its_bug()
         members = cfs.read(f"{self.tree}/.members")
         return members.count(b'"online": 1') == count and self.can_write()
 

@@ -112,12 +112,14 @@ class Series:
         own = [(node, fork["id"]) for node in nodes for fork in node.status()["cluster"]["forks"]
                if fork["node"] == node.number]
         forks.await_forks(nodes, len(own))
-        for node, name in own:
+        # Nodes that have lost the same state share one fork.
+        for name, node in {name: node for node, name in own}.items():
             with tempfile.TemporaryDirectory(dir=f"{node.root}/run") as target:
                 node.cfsgate("checkout", f"fork-{name}", f"{target.removeprefix(node.root)}/fork")
                 yield files_in(target, "fork", self.ring.load_directory)
             node.cfsgate("merge", "--discard", "--yes", name)
             self.counts["forks"] += 1
+        forks.await_forks(nodes, 0)
 
     def _check_history(self, node, version, earlier, later):
         shown = node.cfsgate("show", f"{MARK}@{version}", check=False).stdout
@@ -144,9 +146,12 @@ class Series:
         earlier, later = editor.read(MARK), f"{directory}\n"
         editor.write(MARK, later)
         self._start_load(editor, directory)
+        began = time.monotonic()
         expected = fault.upgrade(self.daemon) if kind == "upgrade" else getattr(fault, kind)()
-        # With the deciding vote of a QDevice, a save waits for no second disk.
-        expected.may_fork |= ring.options["qdevice"] and expected.partitioned
+        # With the deciding vote of a QDevice, a save waits for no second disk. A node has that vote
+        # in a partition, and also if it boots a moment before its peer.
+        if ring.options["qdevice"] and kind not in faults.KINDS_THAT_SPARE_COROSYNC:
+            expected.may_fork, expected.on_all_disks_until = True, began
         expected.restarts = ring.restarts
         self._stop_load()
 
