@@ -481,9 +481,19 @@ class Cluster:
             node.corosync = node.spawn("corosync", "-f", log="corosync")
         for node in self.nodes:
             wait_for(lambda n=node: n.ring() is not None, 20, f"corosync of {node.name} answers")
-            if self.options["qdevice"]:
-                node.qdevice = node.spawn("corosync-qdevice", "-f", log="qdevice")
+        if self.options["qdevice"]:
+            self._start_qdevices()
         self.wait_quorate()
+
+    def _start_qdevices(self):
+        """corosync 3.1 can abort if a QDevice registers while the ring is forming."""
+        wait_for(lambda: all((node.ring() or (False, 0))[1] == len(self.nodes)
+                             for node in self.nodes), 60, "all nodes form one ring")
+        for node in self.nodes:
+            node.qdevice = node.spawn("corosync-qdevice", "-f", log="qdevice")
+        for node in self.nodes:
+            wait_for(lambda n=node: n.exec("corosync-quorumtool", "-l").stdout.count(" A,V,")
+                     == len(self.nodes), 60, f"{node.name} sees the QDevice vote for all nodes")
 
     def down(self):
         """Ends everything and removes all files. May be called again."""

@@ -8,6 +8,7 @@ import signal
 import time
 
 import cfs
+from cluster import cluster_lab
 from harness import packaged, power_cuts
 from random_faults import client
 
@@ -102,17 +103,27 @@ class Node(power_cuts.Node):
         """Also a read barrier, and one that pmxcfs has too."""
         return not cfs.errno_of(cfs.write, f"{self.tree}/probe.tmp.{self.number}", b"x")
 
+    def start_corosync(self):
+        try:
+            super().start_corosync()
+        except cluster_lab.LabError:
+            if self.corosync.alive():
+                raise
+            self._restart_corosync_after_its_bug()
+
     def _restart_corosync_after_its_bug(self):
-        if self.corosync.alive():
-            return
         assert self.log("corosync").rstrip().endswith(COROSYNC_BUG), self.log("corosync")
         print(f"    corosync aborted on {self.name}: {COROSYNC_BUG}", flush=True)
-        self.qdevice.end()
+        if self.qdevice:
+            self.qdevice.end()
         self.start_corosync()
+
+    def check_corosync(self):
+        if not self.corosync.alive():
+            self._restart_corosync_after_its_bug()
 
     def is_in_group_of(self, count):
         self.check_alive()
-        self._restart_corosync_after_its_bug()
         members = cfs.read(f"{self.tree}/.members")
         return members.count(b'"online": 1') == count and self.can_write()
 
@@ -143,8 +154,12 @@ class Cluster(power_cuts.Cluster):
         return [client.Operation(*fields) for fields in json.loads(f"[{','.join(lines)}]")]
 
     def settle(self, nodes):
-        cfs.wait_for(lambda: all(node.is_in_group_of(len(nodes)) for node in nodes),
-                     f"{[node.name for node in nodes]} form a writable group", SECONDS, every=0.1)
+        def is_settled():
+            for node in nodes:
+                node.check_corosync()
+            return all(node.is_in_group_of(len(nodes)) for node in nodes)
+        cfs.wait_for(is_settled, f"{[node.name for node in nodes]} form a writable group", SECONDS,
+                     every=0.1)
 
     def await_progress(self, nodes, since):
         """Until these nodes have saved in each way, through each interface."""
