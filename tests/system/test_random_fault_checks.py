@@ -45,6 +45,14 @@ def test_only_the_documented_limits_of_an_overwrite_are_accepted():
         assert found([*overwrite, read], {}) == ["incomplete save read"]
 
 
+def test_only_a_retransmitted_call_may_find_its_own_effect():
+    call = did("share", result="ENOENT")._replace(interface="nfs")
+    assert not found([call], {}, only_pauses=True, restarts=[("n1", 0.5)])
+    for other in (call._replace(interface="fuse"), call._replace(begin=0.6),
+                  call._replace(node="n2")):
+        assert found([other], {}, only_pauses=True, restarts=[("n1", 0.5)])
+
+
 def test_only_a_split_brain_may_leave_a_save_in_a_fork():
     assert found([did("rename")], {}, [SAVED])
     assert found([did("rename")], {}, [{}], may_fork=True)

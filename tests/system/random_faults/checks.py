@@ -114,6 +114,14 @@ def locks(operations):
             yield f"two holders of a lock: {first}, {second}"
 
 
+def _was_in_flight(operation, expected):
+    """NFS retransmits such a call, which finds its own effect if the reply was lost in a kill."""
+    return operation.result == "EIO" or (
+        (operation.interface, operation.result) == ("nfs", "ENOENT")
+        and any(node == operation.node and operation.begin < at < operation.end
+                for node, at in expected.restarts))
+
+
 def availability(operations, expected):
     for one in operations:
         has_failed = one.result not in (OK, WRONG)
@@ -124,10 +132,10 @@ def availability(operations, expected):
         elif (one.kind, one.result) == ("keep_open", WRONG):
             yield f"an open file lost its content or its lock: {one}"
         # A restart may fail the call in flight, but not the next one.
-        elif expected.only_pauses and has_failed and one.result != "EIO":
+        elif expected.only_pauses and has_failed and not _was_in_flight(one, expected):
             yield f"a restart failed a call: {one}"
     failures = collections.Counter((one.node, one.interface, one.kind) for one in operations
-                                   if expected.only_pauses and one.result == "EIO")
+                                   if expected.only_pauses and _was_in_flight(one, expected))
     yield from (f"a restart failed {count} calls: {worker}" for worker, count in failures.items()
                 if count > 1)
 
