@@ -544,7 +544,9 @@ def is_member(node, number):
 def test_a_ghost_stops_nobody(ring):
     """Node 1 enters the ring, and its corosync ends within the same sync, as with an old
     config_version. The others' corosyncs then call its daemon a member for ever, and it is the
-    lowest one, which begins each state sync."""
+    lowest one, which begins each state sync. corosync after 3.1.10 removes that member."""
+    version = re.search(r"version '([\d.]+)", cfs.run("corosync", "-v", check=True).stdout)[1]
+    has_ghost = tuple(map(int, version.split("."))) <= (3, 1, 10)
     ring[1].kill_corosync()
     ring.partition([2, 3], [1])
     cluster.wait_for(lambda: not is_member(ring[2], 1), 40, "node 1 is gone for the others")
@@ -554,12 +556,13 @@ def test_a_ghost_stops_nobody(ring):
     ring.heal()
     cluster.wait_for(lambda: not ring[1].corosync.alive(), 20, "it has entered the ring and ended")
     try:
-        cluster.wait_for(lambda: is_member(ring[2], 1), 15, "the ghost is there", every=0.05)
+        if has_ghost:
+            cluster.wait_for(lambda: is_member(ring[2], 1), 15, "the ghost is there", every=0.05)
         settle(ring, (2, 3))
         write(ring[2], "in-spite-of-the-ghost", b"x")
         sync(ring[3])
         assert read(ring[3], "in-spite-of-the-ghost") == b"x"
-        assert is_member(ring[2], 1), "it has not gone by itself"
+        assert is_member(ring[2], 1) == has_ghost
     finally:
         ring[1].start_corosync()
 
