@@ -14,11 +14,12 @@ from harness.forks import await_group, cfsgate, cluster_status, content, save
 pytestmark = [pytest.mark.ci, pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster"),
               pytest.mark.seconds(300)]
 
+# With encryption, which upstream corosync requires after 3.1.10.
 DEBIAN_SAMPLE = """totem {
  version: 2
  cluster_name: debian
- crypto_cipher: none
- crypto_hash: none
+ crypto_cipher: aes256
+ crypto_hash: sha256
 }
 quorum {
  provider: corosync_votequorum
