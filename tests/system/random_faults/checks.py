@@ -115,9 +115,10 @@ def locks(operations):
 
 
 def _was_in_flight(operation, expected):
-    """NFS retransmits such a call, which finds its own effect if the reply was lost in a kill."""
+    """NFS retransmits such a call. It can find its own effect if the reply was lost in a kill, or
+    that another node has replaced its file meanwhile."""
     return operation.result == "EIO" or (
-        (operation.interface, operation.result) == ("nfs", "ENOENT")
+        operation.interface == "nfs" and operation.result in ("ENOENT", "ESTALE")
         and any(node == operation.node and operation.begin < at < operation.end
                 for node, at in expected.restarts))
 
