@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The faults. Each begins and ends with all nodes on and connected."""
+import contextlib
 import signal
 import time
 
@@ -43,7 +44,8 @@ class Fault:
         for name in (own_file(node.name, interface, kind) for node in absent
                      for interface in node.interfaces for kind in ("append", "overwrite")):
             path = f"{present[0].tree}/{self.ring.load_directory}/{name}"
-            cfs.replace(path, cfs.read(path))
+            with contextlib.suppress(FileNotFoundError):  # the checks report the lost saves
+                cfs.replace(path, cfs.read(path))
 
     def _boot_in_stages(self, order):
         """A bare majority works before the others return."""

@@ -95,6 +95,9 @@ class Series:
         ring.settle(ring.nodes)
         if self._is_cfsgate():
             forks.await_group(*ring.nodes, ack_limit="none")
+        for node in ring.nodes:
+            if not node.is_cfsgate:  # a power cut would take corosync.conf and these directories
+                node.exec("sync", "--file-system", "/var/lib/pve-cluster", check=True)
         ring.operations_file.write_text("")
         each(Node.start_client, ring.nodes)
         ring.await_progress(ring.nodes, 0)
