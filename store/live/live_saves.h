@@ -31,8 +31,8 @@ public:
     /// Condenses the journal up to a snapshot. Returns whether the journal may expire. After a
     /// failure it is kept for one more attempt, unless the disk is full.
     bool condense(Sequence upto) CFSGATE_EXCLUDES(mutex_);
-    /// Ends a running condense() and all later ones, which can take minutes after many partial
-    /// writes to large files. The journal stays, and the next process continues at its next snapshot.
+    /// Cuts condense() short if it has much to do, as after many partial writes to large files. The
+    /// journal then stays, and the next process continues at its next snapshot.
     void cancel() { cancelled_ = true; }
 
     /// The time before which history is too old now (store/history/age_limit.h).

@@ -50,7 +50,7 @@ public:
     bool is_retention_behind() const;
     /// Repeats a retention run that a reader or a state transfer has deferred.
     Status resume_retention() CFSGATE_EXCLUDES(mutex_);
-    /// The store is closing, and must not wait for a retention run.
+    /// The store is closing, and must not wait for a long retention run.
     void cancel_retention() { saves_.cancel(); }
 
     // --- The past itself ---

@@ -11,6 +11,9 @@
 namespace cfsgate::store {
 namespace {
 
+/// A cancelled call still does this much, so that a series of short runs expires its journal too.
+constexpr std::uint64_t kBytesBeforeCancelling = 64ULL << 20;
+
 class Condenser {
 public:
     Condenser(const PastSource& source, const CondenseOptions& options, const HistoryPoint& start)
@@ -34,10 +37,11 @@ public:
     }
 
     Status add(std::vector<Save>& saves, const HistoryPoint& reached) {
-        if (options_.cancelled != nullptr && *options_.cancelled)
+        if (added_ > kBytesBeforeCancelling && options_.cancelled != nullptr && *options_.cancelled)
             return fail(Errno::Interrupted, "condensing was cancelled");
         for (Save& save : saves) {
             bytes_ += weight_of(save);
+            added_ += weight_of(save);
             saves_.push_back(std::move(save));
         }
         return bytes_ >= options_.file_bytes ? write(reached) : Status();
@@ -74,6 +78,7 @@ private:
     SavesHeader header_;
     std::vector<Save> saves_;
     std::uint64_t bytes_ = 0;
+    std::uint64_t added_ = 0;  ///< to all files
 };
 
 }  // namespace

@@ -22,7 +22,7 @@ struct CondenseOptions {
     /// With less free space, condensing stops with NoSpace. The journal grows meanwhile and cannot
     /// expire, and new changes matter more than old ones.
     std::uint64_t free_bytes_min = 0;
-    /// Once this is true, condensing stops with Interrupted at the next save.
+    /// Once this is true, a long call stops with Interrupted. A short one finishes.
     const std::atomic<bool>* cancelled = nullptr;
 };
 

@@ -151,17 +151,20 @@ TEST_F(SavesTest, SavesTakeAtMostHalfOfTheSizeLimit) {
     EXPECT_FALSE(reach.is_complete);
 }
 
-TEST_F(SavesTest, AClosingStoreNeitherCondensesNorExpiresTheJournal) {
-    save("storage.cfg", "kept");
-    const std::uint64_t condensed = store->past().reach().condensed_bytes;
-    ASSERT_EQ(take(store->end(Store::Ending::Handover)), Store::Ending::Handover);
-    take(store->past().write_snapshot());
-    EXPECT_EQ(store->past().reach().condensed_bytes, condensed);
-    EXPECT_FALSE(store->past().reach().failure);
-
-    restart();
-    expire_journal();
-    EXPECT_EQ(edits({.path = "storage.cfg"}), EditLines{"create storage.cfg: - > kept"});
+TEST_F(HistoryTest, OnlyLongCondensingIsCancelledAndItContinuesLater) {
+    const std::atomic<bool> cancelled{true};
+    const auto condense = [this](const std::atomic<bool>* flag) {
+        take(store->flush(last()));
+        return condense_history(history().source(), last(), {.cancelled = flag});
+    };
+    put("large", std::string(1000000, 'x'));
+    EXPECT_TRUE(condense(&cancelled));
+    for (int i = 0; i < 50; ++i) apply(WriteFile{"large", std::to_string(i), 1, false});
+    const Status interrupted = condense(&cancelled);
+    ASSERT_FALSE(interrupted);
+    EXPECT_EQ(interrupted.error().code, Errno::Interrupted);
+    EXPECT_TRUE(condense(nullptr));
+    EXPECT_EQ(take(SaveLog::open(history().source())).parts().back().header.end.sequence, last());
 }
 
 TEST(SavesExpiry, AClockThatWasWrongDoesNotExpireRecentSaves) {
