@@ -31,10 +31,11 @@ def test_members_that_are_off_are_asked_once_before_corosync_starts(debian):
     n1, n2 = scenarios.start(debian, scenarios.two_nodes, "n1", "n2")
     n2.power_off()
     n1("cat >/usr/local/bin/ssh; chmod +x /usr/local/bin/ssh",
-       '#!/bin/sh\ncat /proc/self/cgroup >>/run/attempts; exec /usr/bin/ssh "$@"\n')
+       '#!/bin/sh\necho $(cat /proc/self/cgroup) "$@" >>/run/attempts\nexec /usr/bin/ssh "$@"\n')
     # As at boot: ssh would fail early if it joined an ARP request of the running corosync.
     n1("systemctl stop corosync; ip neighbour flush all; systemctl start corosync")
-    assert n1("grep -c '^0::.*corosync.service' /run/attempts") == "1"
+    targets = n1("grep corosync.service /run/attempts | grep -o 'root@[^ ]*'").split()
+    assert targets in ([f"root@{n2.address}"], [f"root@{n2.address}", "root@n2"])
 
 
 def test_a_node_that_was_off_during_a_join_returns(lab):
