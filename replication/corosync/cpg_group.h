@@ -16,6 +16,10 @@ namespace cfsgate::replication {
 
 /// A connection by libcpg. Destroying it leaves the group, which the others see at once.
 ///
+/// **Leaving.** Destroy a connection that has joined only after its first view. During a ring's sync,
+/// corosync can deliver the leave before a join that it had queued earlier. The process then remains
+/// a member without a connection, and each further join() of that process fails with TryAgain.
+///
 /// **Large messages.** Up to kWholeBytesMax a message is handed over in one piece and a call takes
 /// microseconds. Beyond, libcpg cuts it into pieces of that size and joins them at the receivers;
 /// any size works, but:

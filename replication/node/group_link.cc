@@ -198,20 +198,22 @@ void GroupLink::leave(const std::string& reason) {
     }
     blocked_since_.reset();
     if (joined_) next_attempt_ = return_delay_.left(ports_.now());
-    leaving_ = joined_;  // done later: this may run within a callback of the handle
+    leaving_ = leaving_ || joined_;  // done later: this may run within a callback of the handle
     joined_ = false;
 }
 
-/// A handle that was left must not join again (cpg_group.h, "Large messages").
+/// A handle that was left must not join again, nor close before its join is delivered (cpg_group.h).
 void GroupLink::leave_handle() {
-    if (!std::exchange(leaving_, false)) return;
+    if (!leaving_ || awaits_first_view_) return;
+    leaving_ = false;
     group_.reset();
 }
 
 void GroupLink::lose_connection(const std::string& reason) {
-    may_haunt_ = may_haunt_ || joined_;
+    may_haunt_ = may_haunt_ || joined_ || leaving_;
     group_.reset();
     feed(ApplierFailed{reason});
+    awaits_first_view_ = false;
     leaving_ = false;
     joined_ = false;
     next_attempt_ = {};  // it was not this node's doing
@@ -234,6 +236,8 @@ bool GroupLink::dispatch(int most) {
 void GroupLink::connect() {
     GroupEvents events;
     events.on_view = [this](std::vector<Member> members, bool joined, const std::vector<Member>&) {
+        awaits_first_view_ = false;
+        if (leaving_) return;
         // Runbooks search for pmxcfs's "members: NODEID/PID".
         std::string list;
         for (const Member& member : members) {
@@ -274,7 +278,7 @@ void GroupLink::tick(SteadyTime now, const std::vector<NodeId>& ring) {
         say_who_is_missing();
     }
     flush();
-    if (joined_ || preparing_ || is_out_for_good() || now < next_attempt_) return;
+    if (joined_ || leaving_ || preparing_ || is_out_for_good() || now < next_attempt_) return;
     if (!group_) connect();
     if (!group_) return;
     preparing_ = true;
@@ -296,11 +300,12 @@ void GroupLink::join() {
     if (!group_) return;
     feed(Restarted());
     const Status joined = group_->join();
+    awaits_first_view_ = joined.has_value();
     if (joined && std::exchange(may_haunt_, false)) {
         // Corosync has ended while this process was in the group, and the others may not have been told
         // (WIRE.md, "Unresponsive members"). Then nobody but this process hears that it joins. If it leaves once
         // more, they do.
-        group_.reset();
+        leaving_ = true;
     } else if (joined) {
         joined_ = true;
         return_delay_.joined(ports_.now());

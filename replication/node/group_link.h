@@ -129,9 +129,10 @@ private:
     std::unique_ptr<GroupConnection> group_;
     std::optional<GroupMachine> machine_;
     bool joined_ = false;
-    bool preparing_ = false;  // the owner was asked
-    bool leaving_ = false;    // the handle is to be given up, outside its callbacks
-    bool may_haunt_ = false;  // the others may take this process for a member still
+    bool preparing_ = false;          // the owner was asked
+    bool leaving_ = false;            // the handle is to be given up, outside its callbacks
+    bool may_haunt_ = false;          // the others may take this process for a member still
+    bool awaits_first_view_ = false;  // corosync has accepted the join, but not delivered it
     SteadyTime next_attempt_{};
     ReturnDelay return_delay_;
     std::vector<Member> said_missing_;

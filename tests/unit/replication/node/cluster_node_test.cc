@@ -30,6 +30,9 @@ struct Wire {
     decltype(GroupEvents::on_view) on_view;
     bool blocked = false;  ///< takes no message now
     bool cut = false;      ///< corosync is not there
+    bool syncing = false;  ///< delivers nothing now
+    /// A leave has overtaken a queued join, so the process is a member without a connection.
+    bool has_stale_member = false;
 };
 
 class LoneGroup final : public GroupConnection {
@@ -37,17 +40,25 @@ public:
     LoneGroup(Wire& wire, GroupEvents events) : wire_(wire), events_(std::move(events)) {
         wire_.on_view = events_.on_view;
     }
-    ~LoneGroup() override { wire_.arrived.clear(); }
+    ~LoneGroup() override {
+        if (is_join_queued_ && !wire_.cut) wire_.has_stale_member = true;
+        wire_.arrived.clear();
+    }
 
     int descriptor() const override { return -1; }
     Member self() const override { return {NodeId(1), 7}; }
     Status join() override {
-        wire_.arrived.emplace_back([this] { events_.on_view({self()}, true, {}); });
+        if (wire_.has_stale_member) return fail(Errno::TryAgain);
+        is_join_queued_ = true;
+        wire_.arrived.emplace_back([this] {
+            is_join_queued_ = false;
+            events_.on_view({self()}, true, {});
+        });
         return {};
     }
     Status dispatch_one() override {
         if (wire_.cut) return fail(Errno::InputOutput);
-        if (wire_.arrived.empty()) return fail(Errno::TryAgain);
+        if (wire_.syncing || wire_.arrived.empty()) return fail(Errno::TryAgain);
         const auto next = std::move(wire_.arrived.front());
         wire_.arrived.pop_front();
         next();
@@ -63,6 +74,7 @@ public:
 private:
     Wire& wire_;
     const GroupEvents events_;
+    bool is_join_queued_ = false;
 };
 
 /// Node 1 of three. Time passes when the test says so, and nothing is applied.
@@ -100,7 +112,8 @@ protected:
             node->flush();
             node->configuration().dispatch(100);
             node->values().link().dispatch(100);
-        } while (!letters.empty() || !wire.arrived.empty() || !values_wire.arrived.empty());
+        } while (!letters.empty() || (!wire.syncing && !wire.arrived.empty()) ||
+                 !values_wire.arrived.empty());
     }
     void create(const std::string& path) {
         node->send_raw(Operation(CreateFile{path}), [this](const Result<Outcome>& outcome) {
@@ -185,6 +198,34 @@ TEST_F(ClusterNodeTest, WithoutCorosyncTheLastViewIsKeptForMembers) {
     EXPECT_TRUE(nodes()[0].in_last_view);
     EXPECT_FALSE(nodes()[1].in_last_view);
     EXPECT_TRUE(nodes()[0].offline_since);
+}
+
+TEST_F(ClusterNodeTest, RejoinsIfCorosyncReturnsDuringARingsSync) {
+    start();
+    wire.cut = true;
+    tick();
+    wire.cut = false;
+    wire.syncing = true;
+    for (int second = 0; second < 3; ++second) tick();
+    wire.syncing = false;
+    for (int second = 0; second < 3; ++second) tick();
+    EXPECT_FALSE(wire.has_stale_member);
+    EXPECT_EQ(node->configuration().members(), std::vector{NodeId(1)});
+    EXPECT_TRUE(node->configuration().joined());
+}
+
+TEST_F(ClusterNodeTest, RejoinsAfterItLeftBeforeItsJoinWasDelivered) {
+    start();
+    wire.syncing = true;
+    node->begin_anew("a test");
+    for (int second = 0; second < 3; ++second) tick();
+    ASSERT_TRUE(node->configuration().joined());
+    node->begin_anew("a test");
+    for (int second = 0; second < 10; ++second) tick();
+    wire.syncing = false;
+    for (int second = 0; second < 10; ++second) tick();
+    EXPECT_FALSE(wire.has_stale_member);
+    EXPECT_TRUE(node->configuration().joined());
 }
 
 /// The votes change, and the ring does not: corosync says nothing by itself.
