@@ -200,6 +200,9 @@ class Guest:
     @staticmethod
     def _prepare_process():
         _die_with_parent()
+        # Each system call switches between two host processes. On one CPU, that costs half as much.
+        cpus = sorted(os.sched_getaffinity(0))
+        os.sched_setaffinity(0, {cpus[os.getpid() % len(cpus)]})
         if _has_large_registers():
             _hide_large_registers()
 
