@@ -256,7 +256,7 @@ cfsgate_test(gateway_test PROGRAM gateway THREADS
     gateway/fuse/operations_test.cc
     gateway/fuse/pending_signals_test.cc
     gateway/fuse/request_loop_test.cc
-  LIBRARIES cfsgate_fuse cfsgate_gateway cfsgate_test_support)
+  LIBRARIES cfsgate_fuse cfsgate_gateway cfsgate_net cfsgate_test_support)
 
 cfsgate_test(ipc_test PROGRAM gateway
   SOURCES
