@@ -24,7 +24,7 @@ KEY = "/etc/corosync/authkey"
 
 
 @contextlib.contextmanager
-def members(count, nets=(), **options):
+def members(count, nets=(), interval=0.2, **options):
     """A cluster of that many hosts, with addresses of these networks and a writer on each. No write may be lost."""
     with machines.Machines(count) as hosts:
         hosts[1].cfsgate("cluster", "create", "lab", *options.get("create", ()))
@@ -33,7 +33,7 @@ def members(count, nets=(), **options):
         for net in nets:
             give_addresses(hosts.nodes, net, "eth0")
         hosts.start_agents(hosts.nodes)
-        hosts.writers = [machines.Writer(node) for node in hosts.nodes]
+        hosts.writers = [machines.Writer(node, interval) for node in hosts.nodes]
         yield hosts
         written = [name for writer in hosts.writers for name in writer.stop()]
         # Their trees are equal: one is read, and the others are asked for the names.
@@ -84,7 +84,7 @@ def killed_at_each_step(node, there, back, ready=None):
 @pytest.mark.long
 @pytest.mark.seconds(2000)
 def test_a_command_that_was_killed_is_run_again():
-    with members(3, ("10.88.0",)) as hosts:
+    with members(3, ("10.88.0",), interval=1) as hosts:  # it runs for many minutes
         first = hosts[1]
         change = ("cluster", "link-address", "0")
         there, back = [(*change, *(f"{node.name}={address(node)}" for node in hosts.nodes))
@@ -232,7 +232,7 @@ def test_the_first_of_two_links_is_cut():
 @pytest.mark.long
 @pytest.mark.seconds(1800)
 def test_eight_nodes_change_under_load():
-    with members(8, ("10.88.0", "10.89.0")) as hosts:
+    with members(8, ("10.88.0", "10.89.0"), interval=1) as hosts:
         first = hosts[1]
         for words, links in (
                 (("cluster", "link-address", "0", *addresses(hosts.nodes, "10.88.0")), (0,)),

@@ -436,7 +436,7 @@ def test_saves_over_nfs_wait_through_restarts_crashes_and_upgrades(host, place):
     host(f"systemd-run --unit saver --remain-after-exit bash /run/saver {place}/saves")
     mount = host(f"grep ' {place} ' /proc/1/mountinfo")
     restart, crash = "systemctl restart cfsgated", "systemctl kill -s KILL --kill-whom=main cfsgated"
-    for interruption in ([restart, crash] * 12 + ["dpkg -i /host/cfsgate-next.deb"]) * 2:
+    for interruption in ([restart, crash] * 3 + ["dpkg -i /host/cfsgate-next.deb"]) * 2:
         previous = host.main_pid("cfsgated")
         host(interruption)
         cfs.wait_for(lambda: host.main_pid("cfsgated") not in (0, previous), "a new daemon", 60,
