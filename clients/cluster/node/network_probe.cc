@@ -4,6 +4,7 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <poll.h>
+#include <sched.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -71,6 +72,27 @@ void wait_for_packet(const UniqueFd& socket, Clock::time_point until) {
     pollfd entry{.fd = socket.get(), .events = POLLIN, .revents = 0};
     ::poll(&entry, 1, static_cast<int>(std::max<Milliseconds::rep>(left, 0)));
 }
+
+/// Gives the thread a real-time priority, as corosync has, so that a wait for a busy CPU does not
+/// count as latency. Where that is not permitted, corosync waits for the CPU too.
+class RealTimePriority {
+public:
+    RealTimePriority()
+        : is_raised_(::sched_getscheduler(0) == SCHED_OTHER && set_policy(SCHED_RR, 1)) {}
+    ~RealTimePriority() {
+        if (is_raised_) set_policy(SCHED_OTHER, 0);  // lowering is always permitted
+    }
+    RealTimePriority(const RealTimePriority&) = delete;
+    RealTimePriority& operator=(const RealTimePriority&) = delete;
+
+private:
+    static bool set_policy(int policy, int priority) {
+        const sched_param parameter{.sched_priority = priority};
+        return ::sched_setscheduler(0, policy, &parameter) == 0;
+    }
+
+    const bool is_raised_;
+};
 
 /// Each packet begins with its number.
 class Trial {
@@ -148,6 +170,7 @@ Result<NetworkTrial> try_network(const std::string& address, Milliseconds time,
     Trial trial(place.socket);
     // Without a way there nothing can be answered.
     if (::connect(place.socket.get(), place.generic(), place.size) != 0) return trial.result();
+    const RealTimePriority priority;
     const auto give_up = Clock::now() + kToStart;
     while (!trial.has_answer() && (Clock::now() < give_up || (is_pending && is_pending()))) {
         trial.send();
@@ -172,6 +195,7 @@ Status answer_trials(const std::string& address, Milliseconds time, Trials trial
     if (::bind(place.socket.get(), place.generic(), place.size) != 0) {
         return fail_posix(errno, address + ", UDP port " + std::to_string(kProbePort));
     }
+    const RealTimePriority priority;
     const auto end = Clock::now() + time;
     while (Clock::now() < end || (is_pending && is_pending())) {
         wait_for_packet(place.socket, std::max(end, Clock::now() + 10 * kBetweenPackets));
