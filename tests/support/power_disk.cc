@@ -6,6 +6,7 @@
 
 #include <fcntl.h>
 #include <sys/mman.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -281,7 +282,7 @@ fuse_lowlevel_ops operations() {
 }
 
 /// Commands until the input ends.
-void serve_commands(Disk& disk, fuse_session* session) {
+void serve_commands(Disk& disk, const char* directory) {
     std::string line;
     while (std::getline(std::cin, line)) {
         if (line.starts_with("cut ")) {
@@ -292,8 +293,8 @@ void serve_commands(Disk& disk, fuse_session* session) {
             break;
         }
     }
-    fuse_session_exit(session);
-    fuse_session_unmount(session);  // ends the loop's wait for a request
+    // Aborts the connection, which ends the loop. The session belongs to the loop's thread.
+    if (::umount2(directory, MNT_FORCE | MNT_DETACH) != 0) std::perror(directory);
 }
 
 }  // namespace
@@ -311,7 +312,7 @@ int main(int argc, char** argv) {
     fuse_session* session = fuse_session_new(&args, &all, sizeof all, &disk);
     if (session == nullptr || fuse_session_mount(session, argv[1]) != 0) return 1;
     std::cout << "ready" << std::endl;
-    std::thread commands([&] { serve_commands(disk, session); });
+    std::thread commands([&] { serve_commands(disk, argv[1]); });
     fuse_session_loop(session);
     fuse_session_unmount(session);
     commands.join();
