@@ -21,7 +21,9 @@ pytestmark = [pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster"), p
 
 NODES = (1, 2, 3)
 VANISHINGS = 10 if cfs.LONG else 2
-COLLECTED = {"guests": 67, "seconds": 600} if cfs.LONG else {"guests": 5, "seconds": 0}  # of each node
+# Of each node. The long run measures memory, which a sanitizer's own bookkeeping would distort.
+COLLECTED = ({"guests": 67, "seconds": 600} if cfs.LONG and not cfs.sanitized()
+             else {"guests": 5, "seconds": 0})
 
 
 def status(node, checksum=False, or_nothing=False):

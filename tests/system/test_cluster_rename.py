@@ -83,7 +83,7 @@ def test_a_renaming_that_was_killed_is_run_again():
         first.cfsgate("cluster", "create", "lab")
         for node in (second, third):
             node.cfsgate("cluster", "join", "n1")
-        writers = [machines.Writer(node) for node in (first, second)]
+        writers = [machines.Writer(node, interval=1) for node in (first, second)]
         rename = ("cluster", "rename-node")
         killed_at_each_step(third, (*rename, "n3", "alpha"), (*rename, "alpha", "n3"),
                             ready=lambda: is_in_step(third))
