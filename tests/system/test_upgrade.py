@@ -30,7 +30,8 @@ def test_an_upgrade_asks_the_new_program_first(host):
     assert "unknown key 'no-such-key'" in said and "was not replaced" in said, said
     assert host("dpkg-query -W -f '${Status}' cfsgate") == "install ok installed"
     assert host.main_pid(UNIT) == pid and program(host) == "/usr/bin/cfsgated (deleted)"
-    assert "a different binary is installed" in host("cfsgate status")
+    status = host.refuses("cfsgate status")
+    assert "a different binary is installed" in status and "unknown key 'no-such-key'" in status
 
     host(f"sed -i 1d {CONF}; systemctl restart {UNIT}")
     assert program(host) == "/usr/bin/cfsgated"
