@@ -44,7 +44,12 @@ def pytest_runtest_protocol(item):
     """A test that hangs gets its daemons killed: what waits for them then fails."""
     marker = item.get_closest_marker("seconds")
     seconds = marker.args[0] if marker else TEST_SECONDS_MAX
-    timer = threading.Timer(seconds * (3 if _slow() else 1), cfs.abort_all)
+    seconds *= 3 if _slow() else 1
+
+    def expire():
+        print(f"the test has exceeded its limit of {seconds} s; killing its processes", flush=True)
+        cfs.abort_all()
+    timer = threading.Timer(seconds, expire)
     timer.daemon = True
     timer.start()
     yield

@@ -26,6 +26,7 @@ def await_vote(nodes, votes):
 
 
 @pytest.mark.long
+@pytest.mark.seconds(600)
 def test_doctor_knows_that_two_node_and_a_qdevice_do_not_start():
     with machines.Machines(3) as hosts:
         first, second, witness = hosts.nodes
