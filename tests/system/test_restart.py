@@ -134,7 +134,7 @@ def start_fsx_and_fsstress(mount, stop):
 
 
 LOADS = pytest.mark.parametrize("start_load", [start_writers, pytest.param(
-    start_fsx_and_fsstress, marks=pytest.mark.suites)],
+    start_fsx_and_fsstress, marks=[pytest.mark.suites, pytest.mark.lane("alone")])],
     ids=["writers", "fsx and fsstress"])
 
 
