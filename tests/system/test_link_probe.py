@@ -6,8 +6,9 @@ import os
 import pytest
 
 import cfs
+from harness import prerequisites
 
-pytestmark = pytest.mark.ci
+pytestmark = [pytest.mark.ci, pytest.mark.needs(prerequisites.real_time)]
 
 # The PID namespace ends the loops and the responder.
 PROBE_BESIDE_BUSY_LOOPS = """

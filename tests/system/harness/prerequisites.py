@@ -2,6 +2,7 @@
 """Checks for pytest.mark.needs. Each returns what is missing, or None."""
 import os
 import shutil
+import subprocess
 
 # Why this machine cannot mount. scripts/test sets it if it accepts that.
 CANNOT_MOUNT = os.environ.get("CFSGATE_CANNOT_MOUNT")
@@ -21,6 +22,11 @@ def mounts():
     if os.geteuid() != 0:
         return "root privileges, to mount file systems"
     return None if os.path.exists("/dev/fuse") else "/dev/fuse"
+
+
+def real_time():
+    trial = subprocess.run(["chrt", "--rr", "1", "true"], capture_output=True, check=False)
+    return None if trial.returncode == 0 else "the permission to use real-time scheduling"
 
 
 def program(name, package=None):
