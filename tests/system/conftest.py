@@ -134,6 +134,12 @@ def folder(mount, request):
 
 
 @pytest.fixture
+def sized():
+    """Scales a number of repetitions. A file that runs the test on a slow system overrides it."""
+    return lambda count: count
+
+
+@pytest.fixture
 def make_daemon():
     """Makes daemons of the test's own, not started; removed at the end, whatever happened."""
     made = []

@@ -36,6 +36,12 @@ def daemon(members):
     return members[2]
 
 
+@pytest.fixture
+def sized():
+    """Three nodes in one guest kernel need about 50 ms of CPU time for each change."""
+    return lambda count: count // 5
+
+
 def adopt(module, *excluded):
     """A class with the module's fixtures, and with its tests that use the shared daemon."""
     def applies(name, function):
@@ -113,7 +119,8 @@ TestAttributes = adopt(
     "test_difference_the_nanoseconds_of_ctime_are_the_version")  # counts changes per overwrite
 TestRename = adopt(test_rename)
 TestLocks = adopt(test_locks)
-TestReplace = adopt(test_replace)
+# test_nfs_only.py runs the excluded test, whose 320 MiB are too much for this cluster.
+TestReplace = adopt(test_replace, "test_what_is_kept_is_given_back")
 # With `nolock`, the kernel keeps these locks. The excluded tests ask the daemon who waits for one.
 TestFileLocks = adopt(
     test_file_locks,

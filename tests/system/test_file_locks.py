@@ -348,26 +348,26 @@ def test_many_who_wait_hold_nobody_else_up(processes, file, folder):
         one.close()
 
 
-def test_what_was_written_under_the_lock_is_there_for_the_next(folder):
+def test_what_was_written_under_the_lock_is_there_for_the_next(folder, sized):
     """A counter that two processes add to, each in a shell with flock."""
     with open(os.path.join(folder, "count"), "w") as out:
         out.write("0")
-    script = (f"cd {folder}; for i in $(seq 40); do flock lock sh -c "
+    script = (f"cd {folder}; for i in $(seq {sized(40)}); do flock lock sh -c "
               "'n=$(cat count); echo $((n + 1)) > count'; done")
     shells = [subprocess.Popen(["bash", "-c", script]) for _ in range(2)]
     assert [shell.wait(100) for shell in shells] == [0, 0]
     with open(os.path.join(folder, "count")) as count:
-        assert count.read() == "80\n"
+        assert count.read() == f"{2 * sized(40)}\n"
 
 
-def test_sqlite(folder):
+def test_sqlite(folder, sized):
     """A database on the mount, with two writers: sqlite3 locks ranges."""
     path = os.path.join(folder, "db")
     with sqlite3.connect(path) as database:
         database.execute("create table t (who text, n integer)")
     database.close()
     code = ("import sqlite3, sys\n"
-            "for n in range(20):\n"
+            f"for n in range({sized(20)}):\n"
             "    with sqlite3.connect(sys.argv[1], timeout=60) as database:\n"
             "        database.execute('insert into t values (?, ?)', (sys.argv[2], n))\n"
             "    database.close()\n")
@@ -375,7 +375,7 @@ def test_sqlite(folder):
     assert [writer.wait(100) for writer in writers] == [0, 0]
     database = sqlite3.connect(path)
     assert database.execute("select who, count(*) from t group by who order by who").fetchall() == \
-        [("a", 20), ("b", 20)]
+        [("a", sized(20)), ("b", sized(20))]
     assert database.execute("pragma integrity_check").fetchone() == ("ok",)
     database.execute("begin exclusive")
     other = sqlite3.connect(path, timeout=0)

@@ -103,14 +103,14 @@ def locked_increments(lock, counter, rounds):
     return rounds
 
 
-def test_a_lock_excludes(folder, lock):
+def test_a_lock_excludes(folder, lock, sized):
     counter = f"{folder}/counter"
     cfs.write(counter, b"0")
     children = cfs.Children()
     for _ in range(4):
-        children.start(locked_increments, lock, counter, 50)
+        children.start(locked_increments, lock, counter, sized(50))
     children.results()
-    assert cfs.read(counter) == b"200"
+    assert cfs.read(counter) == b"%d" % (4 * sized(50))
 
 
 def test_no_flush_is_waited_for(make_daemon):

@@ -15,6 +15,7 @@ import cfs
 import cluster
 import kernel_client
 import nfs_tree
+import test_replace
 
 pytestmark = pytest.mark.guest(memory=1024)
 
@@ -81,6 +82,13 @@ def test_a_killed_save_keeps_its_open_target(source):
             cfs.write(f"{mount}/later", b"")
         daemon.stop()
         assert daemon.start().get("f") == b"kept"
+
+
+@pytest.mark.long
+@pytest.mark.seconds(300)
+def test_replaced_files_are_freed_when_they_are_closed(make_daemon):
+    daemon = make_daemon(arguments=OVER_NFS).start()
+    test_replace.test_what_is_kept_is_given_back(daemon, daemon.mount)
 
 
 def save_repeatedly(path, started):

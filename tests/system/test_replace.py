@@ -21,11 +21,15 @@ def replacer(path, stop_file):
     return rounds
 
 
-def opener(path, reads):
-    """Opens and reads, and keeps the last few handles open. Counts what must not happen."""
+def opener(path, reads, rounds):
+    """Opens and reads, and keeps the last few handles open. Counts what must not happen.
+
+    It continues after its reads until it has seen the writer complete the rounds."""
     found = {"torn": 0}
     held = []
-    for _ in range(reads):
+    content = b""
+    while reads > 0 or content[:8] <= b"%08d" % rounds:
+        reads -= 1
         try:
             fd = os.open(path, os.O_RDONLY)
             content = os.read(fd, 2000)
@@ -46,20 +50,21 @@ def opener(path, reads):
     return found
 
 
-def test_difference_a_file_that_is_replaced_is_never_missing(folder, tmp_path):
+def test_difference_a_file_that_is_replaced_is_never_missing(folder, tmp_path, sized):
     path, stop = f"{folder}/f", str(tmp_path / "stop")
     cfs.write(path, b"00000000" * 100)
     writers = cfs.Children()
     writers.start(replacer, path, stop)
     readers = cfs.Children()
     for _ in range(2):
-        readers.start(opener, path, 3000 if guest_tests.inside() else 10_000)
+        readers.start(opener, path, sized(3000) if guest_tests.inside() else 10_000,
+                      sized(100))
     try:
         found = readers.results(90)
     finally:
         open(stop, "w").close()
     rounds, = writers.results(20)
-    assert rounds > 100
+    assert rounds > sized(100)
     for each in found:
         assert each == {"torn": 0}, found
     assert cfs.names(folder) == ["f"], "nothing else is left"
@@ -172,9 +177,9 @@ def test_an_unlinked_file_can_be_executed_from_and_mapped(folder):
     os.close(fd)
 
 
-def test_many_removed_files_stay_readable(folder):
+def test_many_removed_files_stay_readable(folder, sized):
     handles = []
-    for i in range(200):
+    for i in range(sized(200)):
         cfs.write(f"{folder}/f{i}", b"%d" % i * 100)
         handles.append(os.open(f"{folder}/f{i}", os.O_RDONLY))
         os.unlink(f"{folder}/f{i}")
