@@ -53,6 +53,17 @@ def test_only_a_retransmitted_call_may_find_its_own_effect():
         assert found([other], {}, only_pauses=True, restarts=[("n1", 0.5)])
 
 
+def test_a_write_may_be_stale_only_if_another_node_replaced_its_file_during_the_restart():
+    write, other = did("share", result="ESTALE"), did("share", "b", node="n2")
+    restart = {"only_pauses": True, "restarts": [("n1", 0.5)]}
+    assert not found([did("in_place"), write, other], {}, **restart)
+    assert found([did("in_place"), write, other], {}, only_pauses=True)
+    for operations in ([write, other], [did("in_place"), write],
+                       [did("in_place"), write, other._replace(node="n1")],
+                       [did("in_place"), write, other._replace(begin=2, end=3)]):
+        assert found(operations, {}, **restart) == ["a restart failed a call"]
+
+
 def test_only_a_split_brain_may_leave_a_save_in_a_fork():
     assert found([did("rename")], {}, [SAVED])
     assert found([did("rename")], {}, [{}], may_fork=True)

@@ -114,13 +114,25 @@ def locks(operations):
             yield f"two holders of a lock: {first}, {second}"
 
 
-def _was_in_flight(operation, expected):
+def _was_replaced_meanwhile(write, operations):
+    """A write to an open file fails if the state sync brings another node's replacement of it."""
+    return write.result == "ESTALE" and any(
+        (one.kind, one.token) == ("in_place", write.token) for one in operations) and any(
+        one.kind == "share" and one.node != write.node
+        and one.begin < write.end and write.begin < one.end for one in operations)
+
+
+def _was_in_flight(operation, operations, expected):
     """NFS retransmits such a call. It can find its own effect if the reply was lost in a kill, or
     that another node has replaced its file meanwhile."""
-    return operation.result == "EIO" or (
-        operation.interface == "nfs" and operation.result in ("ENOENT", "ESTALE")
-        and any(node == operation.node and operation.begin < at < operation.end
-                for node, at in expected.restarts))
+    if operation.result == "EIO":
+        return True
+    if not any(node == operation.node and operation.begin < at < operation.end
+               for node, at in expected.restarts):
+        return False
+    if operation.interface == "nfs":
+        return operation.result in ("ENOENT", "ESTALE")
+    return _was_replaced_meanwhile(operation, operations)
 
 
 def availability(operations, expected):
@@ -133,10 +145,11 @@ def availability(operations, expected):
         elif (one.kind, one.result) == ("keep_open", WRONG):
             yield f"an open file lost its content or its lock: {one}"
         # A restart may fail the call in flight, but not the next one.
-        elif expected.only_pauses and has_failed and not _was_in_flight(one, expected):
+        elif expected.only_pauses and has_failed and not _was_in_flight(one, operations, expected):
             yield f"a restart failed a call: {one}"
     failures = collections.Counter((one.node, one.interface, one.kind) for one in operations
-                                   if expected.only_pauses and _was_in_flight(one, expected))
+                                   if expected.only_pauses
+                                   and _was_in_flight(one, operations, expected))
     yield from (f"a restart failed {count} calls: {worker}" for worker, count in failures.items()
                 if count > 1)
 
