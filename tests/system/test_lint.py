@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """scripts/lint rejects a faulty new file in each language, and exempts older files."""
 import os
+import pathlib
 
 import pytest
 
@@ -31,6 +32,9 @@ FAULTY = {
     "scripts/unquoted": ("#!/bin/sh\nls $1\n", "SC2086"),
     "clients/undefined.js": ("export const a = missing;\n", "no-undef"),
 }
+# The analyzer does not run in tests/. One entry for each directory lets an interrupted gate resume.
+ANALYZED = [top.name for top in sorted(pathlib.Path(checkout.REPOSITORY).iterdir())
+            if top.name not in ("build", "tests") and any(top.rglob("*.cc"))]
 
 
 class Clone:
@@ -112,6 +116,15 @@ def test_since_lints_the_changed_files_or_all_if_the_rules_have_changed(clone):
     assert "earlier.py" in clone.lint("base", "--since", "HEAD").stdout
 
 
+def test_a_directory_stands_for_its_new_files(clone):
+    clone.write("store/older.py", "import os\n")
+    clone.commit()
+    for name in ("store/newer.py", "stores/other.py"):
+        clone.write(name, "import os\n")
+    findings = clone.lint("HEAD", clone.root / "store").stdout
+    assert "newer.py" in findings and "older.py" not in findings and "other.py" not in findings
+
+
 def test_tests_need_no_type_annotations(clone):
     clone.write("tests/untyped.py", FAULTY["scripts/untyped"][0])
     done = clone.lint()
@@ -135,7 +148,9 @@ def test_missing_history_is_an_error(clone):
 @pytest.mark.separately
 @pytest.mark.lane("background")
 @pytest.mark.seconds(14400)
-def test_the_deep_analysis_has_no_findings():
-    done = cfs.run(f"{checkout.REPOSITORY}/scripts/lint", "--deep",
-                   "--build", cfs.build_directory(), timeout=14400)
+@pytest.mark.parametrize("directory", ANALYZED)
+def test_the_deep_analysis_has_no_findings(directory):
+    done = cfs.run(f"{checkout.REPOSITORY}/scripts/lint", "--deep", "--build",
+                   cfs.build_directory(), f"{checkout.REPOSITORY}/{directory}", timeout=14400)
     assert done.returncode == 0, done.stdout + done.stderr
+    assert ": 0 linter runs" not in done.stdout
