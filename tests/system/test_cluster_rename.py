@@ -69,7 +69,9 @@ def test_a_node_gets_another_name_while_files_are_written():
 
 
 def is_in_step(node):
-    """Its daemon is there, with quorum and the cluster's tree."""
+    """Its daemon is there, with quorum and the cluster's tree, and no restart is under way."""
+    if node.exec("pgrep", "--exact", "cfsgate|systemctl").returncode != 1:
+        return False
     done = node.cfsgate("status", "--json", check=False)
     found = json.loads(done.stdout)["cluster"] if done.returncode == 0 else None
     return found and found["quorate"] and found["configuration"]["mode"] == "synced"
