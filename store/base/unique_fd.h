@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include <cerrno>
 #include <utility>
 
 namespace cfsgate {
@@ -24,8 +25,11 @@ public:
     int get() const { return fd_; }
     bool valid() const { return fd_ >= 0; }
     int release() { return std::exchange(fd_, -1); }
+    /// Preserves errno, so that it still describes the call that returned `fd`.
     void reset(int fd = -1) {
+        const int saved = errno;
         if (fd_ >= 0) ::close(fd_);
+        errno = saved;
         fd_ = fd;
     }
 
