@@ -43,6 +43,7 @@ def delayed_network(ring, milliseconds):
             yield
         finally:
             line.terminate()
+    assert line.returncode == 0, "the delayed network has lost frames, so the times are wrong"
 
 
 def multicasts(node):
