@@ -137,7 +137,8 @@ def stop(node):
     try:
         node.daemon.end(signal.SIGTERM, 20)
     except cluster_lab.LabError:
-        say("the daemon did not exit within 20 s of SIGTERM; killing it")
+        program = os.path.basename(os.readlink(f"/proc/{node.daemon.pid}/exe"))
+        say(f"{program} did not exit within 20 s of SIGTERM; killing it")
         node.kill_daemon()
     node.daemon = None
 
