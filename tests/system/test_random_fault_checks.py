@@ -60,8 +60,11 @@ def test_a_write_may_be_stale_only_if_another_node_replaced_its_file_during_the_
     assert found([did("in_place"), write, other], {}, only_pauses=True)
     for operations in ([write, other], [did("in_place"), write],
                        [did("in_place"), write, other._replace(node="n1")],
+                       [did("in_place"), write, other._replace(result="EACCES")],
+                       [did("in_place"), write, did("in_place", "b", node="n2"), other],
                        [did("in_place"), write, other._replace(begin=2, end=3)]):
-        assert found(operations, {}, **restart) == ["a restart failed a call"]
+        failed = sum(one.result != OK for one in operations)
+        assert found(operations, {}, **restart) == ["a restart failed a call"] * failed
 
 
 def test_only_a_split_brain_may_leave_a_save_in_a_fork():

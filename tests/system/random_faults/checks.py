@@ -116,10 +116,13 @@ def locks(operations):
 
 def _was_replaced_meanwhile(write, operations):
     """A write to an open file fails if the state sync brings another node's replacement of it."""
-    return write.result == "ESTALE" and any(
-        (one.kind, one.token) == ("in_place", write.token) for one in operations) and any(
-        one.kind == "share" and one.node != write.node
-        and one.begin < write.end and write.begin < one.end for one in operations)
+    if write.result != "ESTALE":
+        return False
+    in_place = {one.token for one in operations if one.kind == "in_place"}
+    return write.token in in_place and any(
+        (one.kind, one.result) == ("share", OK) and one.token not in in_place
+        and one.node != write.node and one.begin < write.end and write.begin < one.end
+        for one in operations)
 
 
 def _was_in_flight(operation, operations, expected):
