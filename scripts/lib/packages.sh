@@ -92,8 +92,12 @@ install_npm_packages() {
 }
 
 # The archive from which this machine's own release comes has the others too.
-find_archive() {
-    own=$(. /etc/os-release && echo "$VERSION_CODENAME")
+find_archive() { archive_of_own_suite ""; }
+find_security_archive() { archive_of_own_suite -security; }
+
+# $1 follows the codename in the suite's name. Prints nothing if apt has no such source.
+archive_of_own_suite() {
+    own=$(. /etc/os-release && echo "$VERSION_CODENAME")$1
     apt-get indextargets --format '$(CODENAME) $(COMPONENT) $(REPO_URI)' 'Created-By: Packages' |
         sed -n "s/^$own main //p" | head -n 1
 }

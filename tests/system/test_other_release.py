@@ -35,3 +35,19 @@ def test_a_command_leaves_nothing_but_its_files():
         with open("/proc/self/mountinfo") as file:
             assert base not in file.read()
         assert cfs.run("pgrep", "-f", "sleep 1234567").returncode == 1
+
+
+@pytest.mark.long
+@pytest.mark.seconds(600)
+@pytest.mark.parametrize("release", ["12", "13"])
+def test_a_new_chroot_can_install_the_packages_of_every_tier(release):
+    with tempfile.TemporaryDirectory(prefix="cfs.", dir="/var/tmp") as base:
+        done = cfs.run(SCRIPT, "--tree", f"{base}/tree", release, "sh", "-ec", """
+            . scripts/lib/packages.sh
+            apt-get update
+            apt-get install --simulate --no-install-recommends $packages_to_build $packages_to_run \
+                $packages_to_package $packages_to_test $packages_for_further_tiers \
+                $packages_to_sanitize $packages_to_lint $packages_for_package_tier \
+                $packages_for_suites_tier $packages_for_proxmox_tier $packages_to_bench
+            """, timeout=500)
+        assert done.returncode == 0, done.stderr
