@@ -6,7 +6,7 @@ import pathlib
 import re
 import subprocess
 
-import cluster
+from cluster import cluster_lab
 from harness.pve_cluster import PveCluster, in_parallel
 
 SETTLE_SECONDS = 45
@@ -70,7 +70,22 @@ def current_problems(pve):
             problems.update(service_problems(node), status_problems(pve, node))
     except OSError as error:
         problems.add(f"cannot read /etc/pve: {error.strerror}")
+    except cluster_lab.LabError as error:  # the watchdog can fence a node at any time
+        problems.add(str(error))
     return problems
+
+
+def lasting_problems(pve):
+    """Empty once the cluster has settled. A further sample would prove nothing, because the HA
+    manager holds the lock domain-ha for a moment in every round."""
+    samples = []
+
+    def settled():
+        samples.append(current_problems(pve))
+        return not samples[-1]
+    with contextlib.suppress(cluster_lab.NotInTime):  # the result names what remains
+        pve.wait(settled, SETTLE_SECONDS, "the cluster has settled")
+    return samples[-1]
 
 
 def run(scenario, daemon, count, **options):
@@ -82,9 +97,7 @@ def run(scenario, daemon, count, **options):
         except subprocess.TimeoutExpired as error:
             print(f"=== {daemon}: {error.output}\n{pve.logs()}")
             raise
-        with contextlib.suppress(cluster.LabError):  # the result below names what remains
-            pve.wait(lambda: not current_problems(pve), SETTLE_SECONDS, "the cluster has settled")
-        problems = pve.problems | current_problems(pve)
+        problems = lasting_problems(pve) | pve.problems
         if problems:
             print(f"=== {daemon}: {sorted(problems)}\n{pve.logs()}")
         return problems
