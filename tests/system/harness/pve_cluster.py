@@ -15,6 +15,7 @@ import os
 import pathlib
 import re
 import shutil
+import sys
 
 import cfs
 import cluster
@@ -133,6 +134,11 @@ class PveCluster(cluster.Cluster):
         else:
             shutil.copy(os.environ["CFSGATE_PEER"], programs / "pmxcfs")
         self.power_on()
+
+    def logs(self, last=sys.maxsize):
+        """Complete by default. A node's services share one log, so the errors that follow a
+        service's exit soon displace its last messages."""
+        return super().logs(last)
 
     def online(self):
         return [node for node in self.nodes if node.on()]

@@ -256,11 +256,15 @@ def main():
     in_thread(exit_with_test, lifeline)
     in_thread(copy_syslog, bind("/dev/log", socket.SOCK_DGRAM))
     in_thread(accept, bind("/run/watchdog-mux.sock", socket.SOCK_STREAM), watch)
-    in_thread(accept, bind("/run/init", socket.SOCK_SEQPACKET), answer, create_units())
+    units = create_units()
+    in_thread(accept, bind("/run/init", socket.SOCK_SEQPACKET), answer, units)
     spawn("touch /run/node-is-ready; exec sleep infinity")  # os.wait() needs a child
     while True:
         pid, status = os.wait()
         exit_codes[pid] = status
+        for name, unit in units.items():
+            if unit.pid == pid:
+                log(f"init: {name} exited with {os.waitstatus_to_exitcode(status)}")
 
 
 if __name__ == "__main__":
