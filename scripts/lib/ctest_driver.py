@@ -14,7 +14,7 @@ import re
 import signal
 import subprocess
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 OUTPUT = re.compile(r"(\d+): (.*)", re.DOTALL)
 START = re.compile(r" *Start +\d+: ")
@@ -61,13 +61,23 @@ def inventory(build: str) -> dict[str, Entry]:
     return entries
 
 
+def _descendants(pid: int) -> Iterator[int]:
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it has exited
+        for thread in pathlib.Path(f"/proc/{pid}/task").iterdir():
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                for child in map(int, (thread / "children").read_text("ascii").split()):
+                    yield child
+                    yield from _descendants(child)
+
+
 def _interrupt(ctest: subprocess.Popen[bytes]) -> None:
-    """CTest does not pass a signal on to the tests."""
-    tests = pathlib.Path(f"/proc/{ctest.pid}/task/{ctest.pid}/children").read_text("ascii").split()
+    """Signals the processes that Ctrl-C would reach, because CTest passes no signal on."""
+    processes = list(_descendants(ctest.pid))
     ctest.kill()
-    for pid in tests:
+    for pid in processes:
         with contextlib.suppress(ProcessLookupError):
-            os.kill(int(pid), signal.SIGINT)
+            if os.getpgid(pid) == os.getpgrp():
+                os.kill(pid, signal.SIGINT)
 
 
 def run(build: str, arguments: Sequence[str], report: Callable[[Ended], None]) -> None:

@@ -221,6 +221,20 @@ def test_a_run_that_is_stopped_twice_repeats_no_finished_entry(project):
     assert project.listing().returncode == 0
 
 
+def test_an_interruption_reaches_the_programs_that_a_test_started(project):
+    project.write("sample", """
+        import cfs
+        def test_it():
+            cfs.run("sh", "-c", "sh -c 'echo $$ >new; mv new pid; exec sleep 300'; :", timeout=300)
+    """)
+    pid = project.build / "pid"
+    with subprocess.Popen(project.command()) as runner:
+        cfs.wait_for(pid.exists, "the program runs", 60)
+        runner.terminate()
+    cfs.wait_for(lambda: cfs.process_state(int(pid.read_text())) in (None, "Z"),
+                 "the program exits", 20)
+
+
 def test_a_change_repeats_everything_unless_it_is_to_a_document(project):
     project.write("reader", f"from harness import manual\n{PASSES}")
     entries = "add_test(check.docs true)\nadd_test(simulation.short true)"
