@@ -75,6 +75,12 @@ class PveNode(cluster.Node):
         """Runs a script that must succeed, and returns its output."""
         return self.exec("bash", "-ec", script, timeout=300, check=True, **options).stdout
 
+    def run_task(self, command):
+        """Runs a pvecm command whose task must succeed. pvecm exits with 0 even if it fails."""
+        output = self.sh(command)
+        task = self.sh("tail -n 1 /var/log/pve/tasks/index")
+        assert task.endswith(" OK\n"), f"{self.name}: {command}: {task}{output}"
+
     def cfsgate(self, *words, check=True):
         return self.exec("cfsgate", *words, check=check)
 
@@ -153,7 +159,8 @@ class PveCluster(cluster.Cluster):
         first, *others = self.nodes
         # On a busy machine, `updatecerts` times out on its larger key, and leaves an empty file.
         first.sh("mkdir -p /etc/pve/priv; openssl genrsa -out /etc/pve/priv/pve-root-ca.key 2048")
-        first.sh(f"pvecm updatecerts --silent; pvecm create lab --link0 {first.address}")
+        first.sh("pvecm updatecerts --silent")
+        first.run_task(f"pvecm create lab --link0 {first.address}")
         if self.options["totem"]:
             self.wait_writable([first])
             text = first.read("corosync.conf").replace(
@@ -163,7 +170,7 @@ class PveCluster(cluster.Cluster):
         for node in others:
             self.wait_writable([first])
             self.authorize(node, first)
-            node.sh(f"pvecm add {first.address} --use_ssh --link0 {node.address}")
+            node.run_task(f"pvecm add {first.address} --use_ssh --link0 {node.address}")
         self.wait_writable(self.nodes)
         if self.daemon == "shadow":
             in_parallel(lambda node: node.sh("cfsgate shadow enable"), self.nodes)
