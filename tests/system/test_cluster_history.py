@@ -320,15 +320,24 @@ def without_remains(operation, values):
     return dataclasses.replace(operation, value=first) if first in values else operation
 
 
+def run_on(node, work, until):
+    """Call it in a child process. The daemon pairs an open with its truncation by the thread's ID,
+    which the kernel reports as 0 for every caller outside the node's PID namespace."""
+    with open(f"/proc/{node.init.pid}/ns/pid", "rb") as namespace:
+        assert cfs.libc.setns(namespace.fileno(), 0) == 0, "setns"
+    return cfs.in_child(work, until, seconds=SECONDS + 120)
+
+
 def run_all(ring):
     until = time.monotonic() + SECONDS
     children = cfs.Children()
     for number in NODES:
         for count in range(WORKERS):
             worker = Worker(ring[number], f"n{number}.{count}")
-            children.start(worker.run, until)
+            children.start(run_on, ring[number], worker.run, until)
         if number != CUT:
-            children.start(Worker(ring[number], f"n{number}.grow").grow, until)
+            worker = Worker(ring[number], f"n{number}.grow")
+            children.start(run_on, ring[number], worker.grow, until)
     try:
         window = disturb(ring, SECONDS)
         return children.results(SECONDS + 60), window
