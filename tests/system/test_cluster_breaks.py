@@ -5,6 +5,7 @@ Files are written on every node meanwhile, and the stand-in for high-availabilit
 may be fenced.
 """
 import contextlib
+import glob
 import json
 import os
 import signal
@@ -58,15 +59,24 @@ def steps_of(node, words):
     return json.loads(node.cfsgate(*words, "--dry-run", "--json").stdout)["steps"]
 
 
+def locks_of_steps(node):
+    """The cluster-wide locks other than the one for corosync.conf and those of the HA services."""
+    names = map(os.path.basename, glob.glob(f"{node.tree}/priv/lock/*"))
+    return [name for name in names if name != "file-corosync_conf" and not name.startswith("ha_")]
+
+
 def killed(node, step, words, ready=None):
     """The command is killed when a step begins whose line has the text, and run again: it finishes. `ready`: what has
     to be true between, since programs that it had started go on."""
     machines.run_until(node, signal.SIGKILL, step, *words)
     if ready:
         cluster.wait_for(ready, 60, f"{node.name} is ready after a kill at {step}", every=0.2)
+    leftovers = locks_of_steps(node)
     done = node.cfsgate(*words).stdout
     assert "Done: " in done or "Nothing to do: " in done, done
-    assert "cfsgate: waiting for" not in done, "the lock of the killed one is free"
+    # The kill can arrive after the step has taken a lock of its own, which must then expire.
+    without_wait = done.partition("[1/")[0] if leftovers else done
+    assert "cfsgate: waiting for" not in without_wait, "the lock of the killed one is free"
     assert not steps_of(node, words) or words[1] in ("rekey", "rotate-ca")
 
 
