@@ -92,6 +92,7 @@ def killed_at_each_step(node, there, back, ready=None):
 
 
 @pytest.mark.long
+@pytest.mark.separately
 @pytest.mark.seconds(2000)
 def test_a_command_that_was_killed_is_run_again():
     with members(3, ("10.88.0",), interval=1) as hosts:  # it runs for many minutes
@@ -240,6 +241,8 @@ def test_the_first_of_two_links_is_cut():
 
 
 @pytest.mark.long
+@pytest.mark.separately
+@pytest.mark.lane("alone")  # eight real-time corosyncs would starve the other tests
 @pytest.mark.seconds(1800)
 def test_eight_nodes_change_under_load():
     with members(8, ("10.88.0", "10.89.0"), interval=1) as hosts:

@@ -27,7 +27,7 @@ def why_not():
 
 
 pytestmark = [pytest.mark.package, pytest.mark.needs(why_not), pytest.mark.lane("guest"),
-              pytest.mark.seconds(900)]
+              pytest.mark.seconds(900), pytest.mark.separately]
 
 
 # --- Packages ---

@@ -28,7 +28,7 @@ LANES = {
     "timers": {"host": 1, "timers": 1},  # waits for minutes at a time, as for HA's timeouts
     "guest": {"guest": 1},  # boots a user-mode kernel
     "background": {"background": 1},  # only computes, at the lowest priority
-    "alone": {"host": 9, "guest": 1},  # measures time
+    "alone": {"host": 9, "guest": 1},  # measures time or needs all CPUs
 }
 # A file that needs every slot would otherwise wait until the end, and so would CPUs for timers.
 PRIORITIES = {"alone": 2e6, "timers": 1e6}
