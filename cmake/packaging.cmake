@@ -80,8 +80,8 @@ install(FILES etc/cfsgate.conf DESTINATION ${CMAKE_INSTALL_FULL_SYSCONFDIR}/cfsg
   COMPONENT cfsgate)
 install(DIRECTORY DESTINATION ${CMAKE_INSTALL_FULL_SYSCONFDIR}/cfsgate/mirrors COMPONENT cfsgate)
 install(TARGETS cfsgate-console cfsgate-invite RUNTIME DESTINATION lib/cfsgate COMPONENT cfsgate)
-install(PROGRAMS etc/unit/limit-wait etc/unit/may-serve etc/unit/mount-point etc/unit/stop-mounts
-  DESTINATION lib/cfsgate COMPONENT cfsgate)
+install(PROGRAMS etc/unit/await-outcome etc/unit/limit-wait etc/unit/may-serve etc/unit/mount-point
+  etc/unit/stop-mounts DESTINATION lib/cfsgate COMPONENT cfsgate)
 install(DIRECTORY etc/prometheus DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT cfsgate)
 install(FILES etc/bash-completion/cfsgate DESTINATION share/bash-completion/completions
   COMPONENT cfsgate)
