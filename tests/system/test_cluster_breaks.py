@@ -5,7 +5,6 @@ Files are written on every node meanwhile, and the stand-in for high-availabilit
 may be fenced.
 """
 import contextlib
-import glob
 import json
 import os
 import signal
@@ -59,10 +58,12 @@ def steps_of(node, words):
     return json.loads(node.cfsgate(*words, "--dry-run", "--json").stdout)["steps"]
 
 
-def locks_of_steps(node):
-    """The cluster-wide locks other than the one for corosync.conf and those of the HA services."""
-    names = map(os.path.basename, glob.glob(f"{node.tree}/priv/lock/*"))
-    return [name for name in names if name != "file-corosync_conf" and not name.startswith("ha_")]
+def unrecorded_locks(node):
+    """The cluster-wide locks that a retry cannot recognize as its own, except those of the HA services."""
+    recorded = node.exec("cat", "/var/lock/pvecm.lock", check=False).stdout
+    folder = f"{node.tree}/priv/lock"
+    locks = os.scandir(folder) if os.path.isdir(folder) else []
+    return [lock.name for lock in locks if not lock.name.startswith("ha_") and str(lock.inode()) != recorded]
 
 
 def killed(node, step, words, ready=None):
@@ -71,10 +72,10 @@ def killed(node, step, words, ready=None):
     machines.run_until(node, signal.SIGKILL, step, *words)
     if ready:
         cluster.wait_for(ready, 60, f"{node.name} is ready after a kill at {step}", every=0.2)
-    leftovers = locks_of_steps(node)
+    leftovers = unrecorded_locks(node)
     done = node.cfsgate(*words).stdout
     assert "Done: " in done or "Nothing to do: " in done, done
-    # The kill can arrive after the step has taken a lock of its own, which must then expire.
+    # The kill can arrive when the step has taken a lock but not recorded it. That lock must expire.
     without_wait = done.partition("[1/")[0] if leftovers else done
     assert "cfsgate: waiting for" not in without_wait, "the lock of the killed one is free"
     assert not steps_of(node, words) or words[1] in ("rekey", "rotate-ca")
