@@ -134,6 +134,8 @@ def test_a_node_joins_where_corosync_is_ahead_of_the_tree():
 
 def stop_ring(node):
     node.exec("systemctl", "stop", "corosync", check=True)
+    # If a request is in flight, libqb takes two seconds to notice that corosync has exited.
+    await_quorum(node, False)
 
 
 def problems(node):
