@@ -21,6 +21,7 @@ Nothing outlives the test: a guest ends with the process that started it (from i
 with all of its own processes; a network goes with its last process.
 """
 import base64
+import contextlib
 import ctypes
 import errno
 import json
@@ -203,6 +204,9 @@ class Guest:
         # Each system call switches between two host processes. On one CPU, that costs half as much.
         cpus = sorted(os.sched_getaffinity(0))
         os.sched_setaffinity(0, {cpus[os.getpid() % len(cpus)]})
+        # With autogroups, the whole guest would get the CPU share of one service of one test host.
+        with contextlib.suppress(FileNotFoundError, PermissionError), open("/proc/self/autogroup", "wb") as group:
+            group.write(b"-5")
         if _has_large_registers():
             _hide_large_registers()
 
