@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Local NFS mounts during systemd's pause between a crash of the daemon and its next start."""
+"""Local NFS mounts after a stop for which systemd runs none of the service's commands."""
 import pytest
 
 import cfs
@@ -28,6 +28,7 @@ def test_nfs_calls_wait_for_a_restart_but_fail_after_a_stop(host, unit):
     state = keep_in_use(host, "/etc/pve") + "/state"
 
     crash(host, unit)
+    host("for _ in 1 2 3; do systemctl daemon-reload; systemctl daemon-reexec; done")
     assert host(f"timeout 8 cat {state} || echo $?") == "124", "the read waits for the next daemon"
     host(f"systemctl restart {unit}")
     assert host(f"cat {state}") == "kept"
@@ -38,3 +39,14 @@ def test_nfs_calls_wait_for_a_restart_but_fail_after_a_stop(host, unit):
     assert "Input/output error" in read_error(host, state, 60)
     host(f"systemctl start {unit}")
     assert host(f"cat {state}") == "kept"
+
+
+def test_nfs_calls_fail_after_a_masked_service_has_ended(host):
+    mount_over_nfs(host, "/etc/pve")
+    host(f"{APT} /host/cfsgate-pmxcfs.deb; echo kept >/etc/pve/state")
+    state = keep_in_use(host, "/etc/pve") + "/state"
+    for end in ("kill -KILL $(cat /run/pve-cluster.pid)", "systemctl stop pve-cluster"):
+        host(f"systemctl mask pve-cluster; {end}")
+        assert "Input/output error" in read_error(host, state, 60)
+        host("systemctl unmask pve-cluster; systemctl start pve-cluster")
+        assert host(f"cat {state}") == "kept"
