@@ -146,7 +146,9 @@ class DebianGuest(guest.Guest, Node):
         self._copy = tempfile.mkdtemp(prefix="cfsgate-guest.", dir=CACHE)
         try:
             super().start()
-            self.run(f"mkdir -p /host && mount -t hostfs none /host -o {self.folder}", check=True)
+            # The new mount API, which Debian 13 uses, rejects a bare path as an option.
+            self.run(f"mkdir -p /host && LIBMOUNT_FORCE_MOUNT2=always mount -t hostfs none /host -o {self.folder}",
+                     check=True)
         except BaseException:
             self.abort()
             raise
