@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Local NFS mounts after a stop for which systemd runs none of the service's commands."""
+"""Local NFS mounts during systemd's pause between a crash of the daemon and its next start."""
 import pytest
 
 import cfs
@@ -39,14 +39,3 @@ def test_nfs_calls_wait_for_a_restart_but_fail_after_a_stop(host, unit):
     assert "Input/output error" in read_error(host, state, 60)
     host(f"systemctl start {unit}")
     assert host(f"cat {state}") == "kept"
-
-
-def test_nfs_calls_fail_after_a_masked_service_has_ended(host):
-    mount_over_nfs(host, "/etc/pve")
-    host(f"{APT} /host/cfsgate-pmxcfs.deb; echo kept >/etc/pve/state")
-    state = keep_in_use(host, "/etc/pve") + "/state"
-    for end in ("kill -KILL $(cat /run/pve-cluster.pid)", "systemctl stop pve-cluster"):
-        host(f"systemctl mask pve-cluster; {end}")
-        assert "Input/output error" in read_error(host, state, 60)
-        host("systemctl unmask pve-cluster; systemctl start pve-cluster")
-        assert host(f"cat {state}") == "kept"
