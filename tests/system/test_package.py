@@ -267,7 +267,7 @@ def start_containers(host):
     """One of systemd-nspawn with /etc/pve/folder, and one of LXC with /etc/pve/file alone. Of the host's files they
     have /usr."""
     # Their programs without what they depend on, which would install for minutes.
-    host("""mkdir /root/boxes; for name in systemd-container_ lxc_ liblxc libapparmor1_; do
+    host("""mkdir /root/boxes; for name in systemd-container_ lxc_ liblxc libapparmor1_ libdbus-1-3_; do
             for package in /var/cache/apt/archives/$name*.deb; do dpkg-deb -x $package /root/boxes; done
         done; cp -r /root/boxes/usr /; ldconfig; mkdir -p /var/lib/lxc""")
     host("""mkdir /etc/pve/folder; touch /etc/pve/folder/turn /etc/pve/file; echo hello >/etc/pve/by-host
@@ -281,7 +281,7 @@ END""")
     host("systemd-run --unit nspawn systemd-nspawn --quiet --register=no --keep-unit --directory=/ --volatile=yes "
          "--bind=/etc/pve/folder:/shared --bind=/run/cfsgate/9p "
          f"bash -c '{IN_CONTAINER.format(name='nspawn', turns='/shared/turn')}'")
-    host("systemd-run --unit lxc lxc-execute -n box -f /root/lxc.conf -- "
+    host("systemd-run --unit box lxc-execute -n box -f /root/lxc.conf -- "
          f"bash -c '{IN_CONTAINER.format(name='lxc', turns='/srv/shared')}'")
 
 
@@ -290,7 +290,7 @@ def await_turns_of_containers(host):
     def has_written(unit, path, before):
         assert host.state(unit) == "active", host(f"journalctl -b --no-pager -u {unit} | tail -n 5")
         return host(f"cat {path}") not in ("", before)
-    for unit, path in (("nspawn", "/etc/pve/folder/turn"), ("lxc", "/etc/pve/file")):
+    for unit, path in (("nspawn", "/etc/pve/folder/turn"), ("box", "/etc/pve/file")):
         before = host(f"cat {path}")
         cfs.wait_for(lambda: has_written(unit, path, before), f"the container of {unit} writes", 60)
 
