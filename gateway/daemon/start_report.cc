@@ -85,7 +85,8 @@ void StartReport::ready(const std::string& status) {
     // MAINPID, since systemd may have started the parent.
     // NOTIFYACCESS, because a unit that is masked later loses its NotifyAccess= but not its watchdog.
     // systemd keeps the value until this process exits, provided that it differs from the unit's.
-    ::sd_notifyf(0, "READY=1\nSTATUS=%s\nMAINPID=%d\nNOTIFYACCESS=main", status.c_str(), ::getpid());
+    ::sd_notifyf(0, "READY=1\nSTATUS=%s\nMAINPID=%d\nNOTIFYACCESS=main", status.c_str(),
+                 ::getpid());
     if (!pipe_.valid()) return;
     silence_stdio();
     ::prctl(PR_SET_PDEATHSIG, 0);
