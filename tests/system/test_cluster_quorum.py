@@ -228,7 +228,7 @@ def test_a_node_that_missed_a_repair_catches_up():
         second.exec("systemctl", "stop", "cfsgated", check=True)
         failed = third.cfsgate("doctor", "--fix", check=False)
         assert failed.returncode == 1 and "n2 did not join" in failed.stdout
-        stop_ring(second)
+        second.exec("systemctl", "stop", "corosync", check=True)
         third.cfsgate("doctor", "--fix")
         second.exec("systemctl", "start", "cfsgated", check=True)
         differs, = [text for text in problems(second) if "copies of corosync.conf differ" in text]
