@@ -4,7 +4,6 @@ import collections
 import contextlib
 import errno
 import os
-import signal
 import subprocess
 import threading
 import time
@@ -94,10 +93,10 @@ def test_difference_two_writers_never_mix(folder):
     assert (found["empty"], found["short"], found["mixed"]) == (0, 0, 0), found
 
 
-def first_in_line():
+def first_in_line(thread=0, priority=1):
     """For a process that must not wait for a busy machine, as far as that can be had."""
     with contextlib.suppress(OSError):
-        os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(1))
+        os.sched_setscheduler(thread, os.SCHED_RR, os.sched_param(priority))
 
 
 def changes_by_a_late_write(daemon, others):
@@ -106,26 +105,24 @@ def changes_by_a_late_write(daemon, others):
     path = daemon.path("f")
     cfs.write(path, b"old")
     before = daemon.status()["tree"]["version"]
+    opening = time.monotonic()
     first = os.open(path, os.O_WRONLY | os.O_TRUNC)
     other = os.dup(first)
     start = time.monotonic()
     os.close(first)
-    os.kill(daemon.pid, signal.SIGSTOP)
-    in_time = time.monotonic() - start < 0.01
-    large = cfs.aligned(b"x" * MIB)
-    writing = [threading.Thread(target=os.pwrite, args=(fd, large, 0)) for fd in others]
-    for thread in writing:
-        thread.start()
-    time.sleep(0.05)  # longer than a shell may take
-    writing.append(threading.Thread(target=os.write, args=(other, b"new")))
-    writing[-1].start()
-    try:
+    with cfs.stopped(daemon):
+        in_time = start - opening < 0.2 and time.monotonic() - start < 0.02
+        large = cfs.aligned(b"x" * MIB)
+        writing = [threading.Thread(target=os.pwrite, args=(fd, large, 0)) for fd in others]
+        for thread in writing:
+            thread.start()
+        time.sleep(0.05)  # longer than a shell may take
+        writing.append(threading.Thread(target=os.write, args=(other, b"new")))
+        writing[-1].start()
         # This shows the arguments only while the thread is blocked in the call.
         call = f"/proc/self/task/{writing[-1].native_id}/syscall"
         cfs.wait_for(lambda: cfs.read(call).split()[1:2] == [b"%#x" % other], "the write is queued")
         time.sleep(0.02)
-    finally:
-        os.kill(daemon.pid, signal.SIGCONT)
     for thread in writing:
         thread.join()
     in_time = in_time and time.monotonic() - start < 0.4  # the daemon waits for half a second at most
@@ -137,6 +134,12 @@ def changes_by_a_late_write(daemon, others):
 @pytest.mark.without_sanitizers("the writes must finish within 0.4 s")
 def test_a_daemon_that_is_late_takes_the_write_first(make_daemon):
     daemon = make_daemon().start()
+    # The daemon waits only 5 ms for a worker that is preempted just after it has read the write.
+    # The timer thread ranks highest, so that it looks while the write is still queued.
+    for thread in os.listdir(f"/proc/{daemon.pid}/task"):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it has exited
+            is_timer = cfs.read(f"/proc/{thread}/comm") == b"fuse-held\n"
+            first_in_line(int(thread), 2 if is_timer else 1)
     others = [os.open(daemon.path(f"other-{i}"), os.O_WRONLY | os.O_CREAT) for i in range(4)]
     # An attempt counts only if this process was scheduled in time.
     found = cfs.wait_for(lambda: {changes_by_a_late_write(daemon, others) for _ in range(8)} - {None},
