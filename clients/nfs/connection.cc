@@ -390,6 +390,8 @@ Result<NfsConnection::Handle> NfsConnection::create(const std::string& path, boo
     auto& mode = arguments.how.createhow3_u.obj_attributes.mode;
     mode.set_it = 1;
     mode.set_mode3_u.mode = kNewFileMode;
+    // Without the size 0, UNCHECKED keeps the content of a file that has appeared since the lookup.
+    if (!exclusive) arguments.how.createhow3_u.obj_attributes.size = {1, {0}};
     Handle handle;
     CFSGATE_TRY(
         call<CREATE3res>(path, rpc_nfs3_create_async, arguments, [&](const CREATE3res& reply) {

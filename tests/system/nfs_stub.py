@@ -202,14 +202,17 @@ class Server:
     def getattr(self, call):
         return self.attributes(self.entry(call))
 
-    def setattr(self, call):
-        entry = self.entry(call)
+    @staticmethod
+    def apply_attributes(entry, call):
         for _ in range(3):  # mode, uid, gid
             if call.u32():
                 call.u32()
         if call.u32():
             entry.content = entry.content[:call.u64()]
         entry.version += 1
+
+    def setattr(self, call):
+        self.apply_attributes(self.entry(call), call)
         return bytes(8)
 
     def lookup(self, call):
@@ -230,7 +233,8 @@ class Server:
         entry, offset, _, stable = self.entry(call), call.u64(), call.u32(), call.u32()
         data = call.opaque()
         assert stable == 2 and len(data) <= self.write_bytes_max
-        entry.content = entry.content[:offset].ljust(offset, b"\0") + data
+        rest = entry.content[offset + len(data):]
+        entry.content = entry.content[:offset].ljust(offset, b"\0") + data + rest
         entry.version += 1
         return u32(0, 0, len(data), 2) + bytes(8)
 
@@ -238,7 +242,8 @@ class Server:
         place, name = self.place(call)
         if call.u32() == 1 and name in place.names:  # GUARDED
             raise FileExistsError
-        entry = self.make(place, name, FILE)
+        entry = self.entries.get(place.names.get(name)) or self.make(place, name, FILE)
+        self.apply_attributes(entry, call)
         return u32(1) + opaque(str(entry.number).encode()) + u32(0) + bytes(8)
 
     def remove(self, call):

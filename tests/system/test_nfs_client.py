@@ -155,6 +155,16 @@ def test_put_replaces_and_in_place_overwrites(server):
     assert server.names() == ["another", "file"]
 
 
+def test_put_in_place_truncates_a_file_that_appears_after_the_lookup(server):
+    def appear():
+        server.add("file", b"a longer save of another client")
+
+    server.hooks["create"] = appear
+    nfs(server.port, "put", "--in-place", "file", data=b"new", check=True)
+    assert server.calls["create"] == 1
+    assert server.content("file") == b"new"
+
+
 def test_rm_and_mv(server):
     server.add("file", b"1")
     server.add("folder", kind=nfs_stub.DIRECTORY)
