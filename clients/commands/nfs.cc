@@ -217,6 +217,14 @@ Status clean_up(NfsConnection& nfs, const Arguments& arguments, const std::strin
     return remove_if_there(*again, temporary);
 }
 
+/// Operand `index` may end in a slash only if the command's first operand is a directory.
+Status check_trailing_slash(NfsConnection& nfs, const Arguments& arguments, std::size_t index = 0) {
+    const std::string& operand = arguments.operands[index];
+    if (!operand.ends_with('/') && !operand.ends_with("/.")) return {};
+    if (CFSGATE_TRY(nfs.stat(nfs_path(arguments), Follow::No)).kind == "directory") return {};
+    return fail(Errno::NotDirectory, operand + ": the path does not end in a file name");
+}
+
 /// Writes a new file beside the target, then renames it over the target.
 Status replace(NfsConnection& nfs, const Arguments& arguments, const std::string& path,
                const std::string& content) {
@@ -242,7 +250,8 @@ int run_nfs_put(const Arguments& arguments) {
     const std::string path = nfs_path(arguments);
     if (path.empty())
         return report({kFailed, "cannot write to the root of the export; specify a file"});
-    const int code = run_over_nfs(arguments, [&](NfsConnection& nfs) {
+    const int code = run_over_nfs(arguments, [&](NfsConnection& nfs) -> Status {
+        CFSGATE_TRY(check_trailing_slash(nfs, arguments));
         Status done = arguments.has(kInPlace) ? nfs.overwrite_file(path, *content)
                                               : replace(nfs, arguments, path, *content);
         if (!done && done.error().code == Errno::Interrupted) end_by_signal();
@@ -253,14 +262,19 @@ int run_nfs_put(const Arguments& arguments) {
 }
 
 int run_nfs_mv(const Arguments& arguments) {
-    return run_over_nfs(arguments, [&](NfsConnection& nfs) {
+    return run_over_nfs(arguments, [&](NfsConnection& nfs) -> Status {
+        CFSGATE_TRY(check_trailing_slash(nfs, arguments, 0));
+        CFSGATE_TRY(check_trailing_slash(nfs, arguments, 1));
         return nfs.rename(nfs_path(arguments, 0), nfs_path(arguments, 1));
     });
 }
 
 int run_nfs_rm(const Arguments& arguments) {
     const std::string path = nfs_path(arguments);
-    return run_over_nfs(arguments, [&](NfsConnection& nfs) { return nfs.remove(path); });
+    return run_over_nfs(arguments, [&](NfsConnection& nfs) -> Status {
+        CFSGATE_TRY(check_trailing_slash(nfs, arguments));
+        return nfs.remove(path);
+    });
 }
 
 }  // namespace

@@ -108,6 +108,31 @@ def test_mv_does_not_mix_the_two_kinds_of_relative_path(daemon, folder):
     assert os.listdir(folder) == ["token"] and not os.path.exists(daemon.path("token"))
 
 
+@pytest.mark.parametrize("over_nfs", [False, True])
+def test_only_a_directory_can_have_a_trailing_slash(make_daemon, over_nfs):
+    daemon = make_daemon(nfs=True).start()
+    port = next(address.rpartition(":")[2] for address in daemon.status()["nfs"]["addresses"]
+                if address.startswith("127."))
+
+    def run(line):
+        words = line.split()
+        if over_nfs:
+            return cfs.cfsgate("nfs", *words, "--port", port, data=b"new").returncode
+        return client(daemon, *words, data=b"new").returncode
+
+    os.makedirs(daemon.path("top/folder"))
+    cfs.write(daemon.path("top/a"), b"a")
+    cfs.write(daemon.path("top/b"), b"b")
+    for line in ("put top/a/", "put top/a/.", "put top/missing/", "put top/folder/", "rm top/a/",
+                 "mv top/a top/missing/", "mv top/a top/b/", "mv top/a top/folder/",
+                 "mv top/a/ top/missing", "mv top/folder top/b/"):
+        assert run(line) == 1, line
+    assert run("mv top/folder/ top/moved/") == 0
+    assert run("rm top/moved/") == 0
+    assert cfs.names(daemon.path("top")) == ["a", "b"]
+    assert [cfs.read(daemon.path(f"top/{name}")) for name in "ab"] == [b"a", b"b"]
+
+
 def test_an_empty_time_is_no_limit(daemon, folder):
     unlimited = client(daemon, "log", folder, check=True).stdout
     assert client(daemon, "log", folder, "--since", "", "--until", "").stdout == unlimited != ""

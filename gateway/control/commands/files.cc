@@ -49,6 +49,18 @@ Result<std::optional<Digest>> require_file(const ControlContext& context, const 
     return fail(Errno::Busy, path + " has just been changed by another process");
 }
 
+/// A path that ends in a slash must name a directory, or be the new name of the directory `source`.
+Status check_trailing_slash(const ControlContext& context, const std::string& path,
+                            const std::optional<std::string>& source = {}) {
+    if (!path.ends_with('/')) return {};
+    const auto found = context.tree.list(path, 0, 0);
+    if (!found && (!source || found.error().code != Errno::NotFound))
+        return tl::unexpected(found.error());
+    if (found && found->is_directory) return {};
+    if (source && CFSGATE_TRY(context.tree.list(*source, 0, 0)).is_directory) return {};
+    return fail(Errno::NotDirectory, path + ": not a directory");
+}
+
 /// A request with `expected` is one step of the change-set engine.
 Status perform_step(ControlContext& context, const requests::FileChange& request,
                     Operation operation, const std::stop_token& stop) {
@@ -120,6 +132,7 @@ Result<responses::Fetched> respond(ControlContext& context, const requests::Fetc
 
 Status respond(ControlContext& context, const requests::Put& request, const std::stop_token& stop) {
     std::string content = CFSGATE_TRY(decode_base64(request.data));
+    CFSGATE_TRY(check_trailing_slash(context, request.path));
     if (!request.expected) return context.tree.put(request.path, std::move(content), stop);
     return perform_step(context, request, WriteFile{"", std::move(content), 0, true}, stop);
 }
@@ -130,6 +143,8 @@ Status respond(ControlContext& context, const requests::Mkdir& request,
 }
 
 Status respond(ControlContext& context, const requests::Mv& request, const std::stop_token& stop) {
+    CFSGATE_TRY(check_trailing_slash(context, request.path));
+    CFSGATE_TRY(check_trailing_slash(context, request.target, request.path));
     if (!request.expected) return context.tree.rename(request.path, request.target, stop);
     const std::string target = context.tree.stored_path(request.target);
     CFSGATE_TRY(require_file(context, target, ""));
@@ -137,6 +152,7 @@ Status respond(ControlContext& context, const requests::Mv& request, const std::
 }
 
 Status respond(ControlContext& context, const requests::Rm& request, const std::stop_token& stop) {
+    CFSGATE_TRY(check_trailing_slash(context, request.path));
     if (!request.expected) return context.tree.remove(request.path, stop);
     return perform_step(context, request, Delete{}, stop);
 }
