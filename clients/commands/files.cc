@@ -70,12 +70,7 @@ int run_mkdir(const Arguments& arguments) {
 int run_mv(const Arguments& arguments) {
     const std::string from = tree_path(arguments, arguments.operands[0]);
     const std::string to = tree_path(arguments, arguments.operands[1]);
-    // In priv/, `mv ./new token` would otherwise move a secret to the root, which others can read.
-    const std::string hint = relative_path_hint(arguments, arguments.operands[1]);
-    if (starts_with_dots(arguments.operands[0]) && !hint.empty()) {
-        return report({kUsage, "ambiguous target '" + arguments.operands[1] + "': for a path in " +
-                                   "the root, begin it with " + arguments.mount + hint});
-    }
+    if (const auto error = ambiguous_target(arguments, arguments.mount)) return report(*error);
     return report(arguments, ask(arguments.control, requests::Mv{{from}, to}));
 }
 

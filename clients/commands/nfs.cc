@@ -10,6 +10,7 @@
 #include "clients/cli/settings.h"
 #include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
+#include "clients/instance/tree_path.h"
 #include "clients/nfs/connection.h"
 #include "clients/nfs/path.h"
 #include "clients/terminal/listing.h"
@@ -63,7 +64,13 @@ int run_over_nfs(const Arguments& arguments, const std::function<Status(NfsConne
 /// Operand `index` as a path inside the export; the root where it is missing.
 std::string nfs_path(const Arguments& arguments, std::size_t index = 0) {
     if (index >= arguments.operands.size()) return "";
-    const std::string path = inside_export(arguments.operands[index], arguments.text(kNfsExport));
+    const std::string& operand = arguments.operands[index];
+    const std::string export_path = arguments.text(kNfsExport);
+    // Only the default export is known to have the same root as the mount.
+    const bool resolves_dots = trim(export_path, "/") == trim(kNfsExport.initial, "/");
+    const std::string path = resolves_dots && starts_with_dots(operand)
+                                 ? tree_path(arguments, operand)
+                                 : inside_export(operand, export_path);
     return std::string(trim(path, "/"));
 }
 
@@ -262,6 +269,8 @@ int run_nfs_put(const Arguments& arguments) {
 }
 
 int run_nfs_mv(const Arguments& arguments) {
+    if (const auto error = ambiguous_target(arguments, arguments.text(kNfsExport)))
+        return report(*error);
     return run_over_nfs(arguments, [&](NfsConnection& nfs) -> Status {
         CFSGATE_TRY(check_trailing_slash(nfs, arguments, 0));
         CFSGATE_TRY(check_trailing_slash(nfs, arguments, 1));

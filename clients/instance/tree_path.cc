@@ -94,4 +94,11 @@ Answer with_path_hint(const Arguments& arguments, const std::string& operand, An
     return answer;
 }
 
+std::optional<AskError> ambiguous_target(const Arguments& arguments, const std::string& root) {
+    const std::string hint = relative_path_hint(arguments, arguments.operands[1]);
+    if (!starts_with_dots(arguments.operands[0]) || hint.empty()) return {};
+    return AskError{kUsage, "ambiguous target '" + arguments.operands[1] +
+                                "': for a path in the root, begin it with " + root + hint};
+}
+
 }  // namespace cfsgate::clients

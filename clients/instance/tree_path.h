@@ -41,4 +41,8 @@ std::string relative_path_hint(const Arguments& arguments, const std::string& op
 /// Appends that hint to a NotFound error.
 Answer with_path_hint(const Arguments& arguments, const std::string& operand, Answer answer);
 
+/// Returns an error if only the source of a move is relative to the working directory. In priv/,
+/// `mv ./new token` would otherwise move a secret to `root`, which others can read.
+std::optional<AskError> ambiguous_target(const Arguments& arguments, const std::string& root);
+
 }  // namespace cfsgate::clients

@@ -21,6 +21,13 @@ def client(daemon, *words, **options):
                        **options)
 
 
+def nfs_client(daemon, *words, **options):
+    address, = (text for text in daemon.status()["nfs"]["addresses"] if text.startswith("127."))
+    config = f"{daemon.base}/client.conf"
+    cfs.write(config, f"mount = {daemon.mount}\nnfs-port = {address.split(':')[1]}\n".encode())
+    return cfs.cfsgate("nfs", *words, "--config", config, **options)
+
+
 def test_daemon_and_client_read_the_same_configuration(make_daemon):
     daemon = make_daemon()
     config = f"{daemon.base}/cfsgate.conf"
@@ -108,17 +115,30 @@ def test_mv_does_not_mix_the_two_kinds_of_relative_path(daemon, folder):
     assert os.listdir(folder) == ["token"] and not os.path.exists(daemon.path("token"))
 
 
-@pytest.mark.parametrize("over_nfs", [False, True])
-def test_only_a_directory_can_have_a_trailing_slash(make_daemon, over_nfs):
+def test_the_nfs_client_resolves_dot_paths_like_the_other_commands(make_daemon):
     daemon = make_daemon(nfs=True).start()
-    port = next(address.rpartition(":")[2] for address in daemon.status()["nfs"]["addresses"]
-                if address.startswith("127."))
+    folder = daemon.path("folder")
+    os.mkdir(folder)
+    cfs.write(daemon.path("file"), b"root")
+    nfs_client(daemon, "put", "./file", data=b"copy", cwd=folder, check=True)
+    assert cfs.read(daemon.path("file")) == b"root"
+    for path, content in (("./file", "copy"), ("../file", "root"), ("file", "root")):
+        assert nfs_client(daemon, "cat", path, cwd=folder).stdout == content
+    assert nfs_client(daemon, "cat", "./file", cwd="/").stdout == "root"
+    assert nfs_client(daemon, "cat", "--export", "/etc/pve/folder", "./file",
+                      cwd=folder).stdout == "copy"
+    assert nfs_client(daemon, "mv", "./file", "moved", cwd=folder).returncode == 2
+    nfs_client(daemon, "mv", "./file", "./moved", cwd=folder, check=True)
+    nfs_client(daemon, "rm", "./moved", cwd=folder, check=True)
+    assert (os.listdir(folder), cfs.read(daemon.path("file"))) == ([], b"root")
+
+
+@pytest.mark.parametrize("command", [client, nfs_client])
+def test_only_a_directory_can_have_a_trailing_slash(make_daemon, command):
+    daemon = make_daemon(nfs=True).start()
 
     def run(line):
-        words = line.split()
-        if over_nfs:
-            return cfs.cfsgate("nfs", *words, "--port", port, data=b"new").returncode
-        return client(daemon, *words, data=b"new").returncode
+        return command(daemon, *line.split(), data=b"new").returncode
 
     os.makedirs(daemon.path("top/folder"))
     cfs.write(daemon.path("top/a"), b"a")
