@@ -24,10 +24,14 @@
 
 namespace cfsgate::test {
 
+/// Overwrites in place and sets the size last. An open store that finds its segment empty, even for
+/// a moment, concludes that a restore has replaced it and stops writing.
 inline void write_file(const std::string& path, std::string_view bytes) {
-    std::ofstream out(path, std::ios::binary | std::ios::trunc);
+    const auto mode = std::filesystem::exists(path) ? std::ios::in : std::ios::trunc;
+    std::ofstream out(path, std::ios::binary | mode);
     out.write(bytes.data(), static_cast<std::streamsize>(bytes.size()));
     if (!out.flush()) throw std::runtime_error("cannot write " + path);
+    std::filesystem::resize_file(path, bytes.size());
 }
 
 /// The value, or a failed test with the error's text.
