@@ -53,7 +53,8 @@ std::string holder_of(const std::string& control, const std::string& name) {
 }
 
 /// Tries until it is there. `attempt` returns an errno value; `busy` is the one that is waited for. `holder` is asked
-/// once, for people.
+/// once, for people. EBUSY is waited for too: the daemon could not send the request, as while corosync
+/// forms a membership.
 Status wait_for(const std::function<int()>& attempt, int busy, const std::string& what,
                 const std::function<std::string()>& holder,
                 std::chrono::seconds patience = kPatience) {
@@ -62,17 +63,20 @@ Status wait_for(const std::function<int()>& attempt, int busy, const std::string
     for (;;) {
         const int error = attempt();
         if (error == 0) return {};
-        if (error != busy) return fail_posix(error, what);
+        const bool is_unsent = error == EBUSY;
+        if (error != busy && !is_unsent) return fail_posix(error, what);
         if (interruption::is_requested()) {
             return fail(Errno::Interrupted, "interrupted while waiting for the lock " + what);
         }
         const auto waited = Clock::now() - begin;
         if (waited > patience) {
+            if (is_unsent) return fail_posix(error, what);
             return fail(Errno::TimedOut,
                         "timed out waiting for the lock " + what + ": another command holds it");
         }
         if (!said && waited > kUntilSaid) {
-            std::fprintf(stderr, "cfsgate: waiting for %s\n", printable(holder()).c_str());
+            const std::string awaited = is_unsent ? "the cluster to accept changes" : holder();
+            std::fprintf(stderr, "cfsgate: waiting for %s\n", printable(awaited).c_str());
             said = true;
         }
         std::this_thread::sleep_for(kBetweenTries);
@@ -199,11 +203,12 @@ Result<std::unique_ptr<HeldLock>> ClusterLock::hold(const std::string& control,
     if (name == kConfigurationLock) lock->here_ = CFSGATE_TRY(lock_file(kLocalLock, kPatience));
     const std::string path = mount + "/priv/lock/" + name;
     if (lock->here_.valid()) remove_leftover(path, directory_in(lock->here_));
-    for (const char* const folder : {"/priv", "/priv/lock"}) {
-        ::mkdir((mount + folder).c_str(), 0700);  // there already, or the next call says why not
-    }
     CFSGATE_TRY(wait_for(
         [&] {
+            for (const std::string& folder : {mount + "/priv", mount + "/priv/lock"}) {
+                // After any other error, it exists or the next call says why not.
+                if (::mkdir(folder.c_str(), 0700) != 0 && errno == EBUSY) return EBUSY;
+            }
             if (::mkdir(path.c_str(), 0700) == 0) return 0;
             const int error = errno;
             // Asks for the lock of somebody who has not renewed it.
