@@ -2,7 +2,7 @@
 """Each check of the random fault test notices its broken promise."""
 import pytest
 
-from random_faults.checks import Expected, broken_promises
+from random_faults.checks import Expected, broken_promises, has_served_in_minority
 from random_faults.client import OK, WRONG, Operation, body
 
 SAVED = {"n1-fuse/rename-a": body("a")}
@@ -72,6 +72,31 @@ def test_only_a_split_brain_may_leave_a_save_in_a_fork():
     assert found([did("rename")], {}, [{}], may_fork=True)
     assert not found([did("rename")], {}, [SAVED], may_fork=True)
     assert found([did("rename")], {}, [SAVED], may_fork=True, on_all_disks_until=2)
+
+
+@pytest.mark.parametrize("operations, fork", [
+    ([did("rename")], SAVED),
+    ([did("overwrite", result=WRONG)], {"n1-fuse/overwrite": body("a")}),
+    ([did("hold"), did("hold", node="n2")], {}),
+    ([did("share", "a", node="n2"), did("share", "b"), *(did("read", one) for one in "aba")], {}),
+])
+def test_a_minority_of_daemons_excuses_only_its_own_operations_at_that_time(operations, fork):
+    assert not found(operations, {}, [fork], minorities={"n1": (0.5, 2)})
+    for minorities in ({}, {"n3": (0.5, 2)}, {"n1": (2, 3)}, {"n1": (-2, -1)}):
+        assert found(operations, {}, [fork], minorities=minorities)
+
+
+def test_a_minority_of_daemons_must_not_lose_a_save():
+    assert found([did("rename")], {}, [{}], minorities={"n1": (0, 2)}) == ["acknowledged, but lost"]
+
+
+def test_a_minority_has_served_only_if_it_completed_a_state_sync():
+    one, two = "pve_dcdb_v1: members: 3/200\n", "pve_dcdb_v1: members: 1/201, 3/200\n"
+    synced = "pve_dcdb_v1: synced, was collecting indexes\n"
+    assert has_served_in_minority(one + synced + two, 3)
+    assert has_served_in_minority(two + synced, 5)
+    for log in ("", synced, one + two + synced, one + synced.replace("dcdb", "kvstore")):
+        assert not has_served_in_minority(log, 3)
 
 
 @pytest.mark.parametrize("operations, expected", [

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Real clusters keep the six guarantees through seeded faults."""
 import os
+import signal
+import time
 
 import pytest
 
@@ -47,6 +49,24 @@ def test_an_nfs_write_to_a_file_that_appears_after_the_lookup(monkeypatch, appen
 def test_a_short_series():
     counts = Series(Plan(seed=1, faults=3, only=["kill", "partition", "blackout"])).run()
     assert counts["undos"] and counts["hold"] and counts["share"]
+
+
+@pytest.mark.long
+@pytest.mark.seconds(600)
+def test_a_blackout_while_the_first_restarted_daemon_serves_alone(monkeypatch):
+    """A simultaneous restart takes this order only rarely."""
+    def restart_all(fault):
+        fault.victim._stop_service(signal.SIGUSR1)
+        fault.ring.restarts.append((fault.victim.name, time.monotonic()))
+        fault._work(fault.others)
+        for node in fault.others:
+            node._stop_service(signal.SIGUSR1)
+        fault.victim.start_service()
+        fault._work([fault.victim])
+        assert fault.victim.status()["cluster"]["ack_limit"] != "none"
+
+    monkeypatch.setattr(faults.Fault, "_restart_all", restart_all)
+    assert Series(Plan(seed=5, faults=1, only=["blackout_after_handover"])).run()["forks"]
 
 
 @pytest.mark.long

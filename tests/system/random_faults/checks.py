@@ -26,6 +26,22 @@ class Expected:
     only_pauses: bool = False  # daemons restart, and nothing else happens
     undisturbed: Sequence[str] = ()  # the nodes that stay a healthy majority
     restarts: Sequence[tuple[str, float]] = ()  # the node, and a time at which it had no daemon
+    # By node, a period within which its group had corosync's quorum but no majority of the daemons.
+    minorities: dict[str, tuple[float, float]] = dataclasses.field(default_factory=dict)
+
+    def is_in_minority(self, operation):
+        period = self.minorities.get(operation.node)
+        return period is not None and period[0] < operation.end and operation.begin < period[1]
+
+
+def has_served_in_minority(daemon_log, nodes):
+    members = nodes
+    for line in daemon_log.splitlines():
+        if "pve_dcdb_v1: members:" in line:
+            members = line.count("/")
+        elif "pve_dcdb_v1: synced" in line and 2 * members <= nodes:
+            return True
+    return False
 
 
 def _copies(save, files):
@@ -45,9 +61,10 @@ def saves(operations, files, forks, expected):
         elif copies and one.result in NOT_APPLIED and one.interface == "fuse":
             yield f"refused, but applied: {one}"
         elif not copies and one.result == OK:
+            may_fork = expected.may_fork and one.end >= expected.on_all_disks_until
             if not any(_copies(one, fork) for fork in forks):
                 yield f"acknowledged, but lost: {one}"
-            elif not expected.may_fork or one.end < expected.on_all_disks_until:
+            elif not may_fork and not expected.is_in_minority(one):
                 yield f"acknowledged by a majority, but only in a fork: {one}"
 
 
@@ -60,7 +77,8 @@ def overwrites(operations, files, forks, expected):
             # Over NFS, the truncation is a change of its own, and can end in a fork alone.
             missing = "" if one.result == NOT_TRUNCATED else body(one.token)
             is_forked = any(fork.get(path) == missing for fork in forks)
-            if one.result in (WRONG, NOT_TRUNCATED) and not (expected.may_fork and is_forked):
+            may_fork = expected.may_fork or expected.is_in_minority(one)
+            if one.result in (WRONG, NOT_TRUNCATED) and not (may_fork and is_forked):
                 yield f"acknowledged, but not read back: {one}"
     for path, one in last.items():
         if one.result == OK and files.get(path) != body(one.token):
@@ -162,7 +180,8 @@ def broken_promises(operations, files, forks, expected):
     yield from overwrites(operations, files, forks, expected)
     yield from completeness(operations, files, expected)
     yield from availability(operations, expected)
+    in_majority = [one for one in operations if not expected.is_in_minority(one)]
     if not expected.may_fork:
-        yield from order(operations)
+        yield from order(in_majority)
     if not expected.partitioned:
-        yield from locks(operations)
+        yield from locks(in_majority)

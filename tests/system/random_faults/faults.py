@@ -6,7 +6,7 @@ import time
 
 import cfs
 from harness.power_cuts import cut_power
-from random_faults.checks import Expected
+from random_faults.checks import Expected, has_served_in_minority
 from random_faults.client import own_file
 from random_faults.hosts import SECONDS, Node, each
 
@@ -130,10 +130,20 @@ class Fault:
         self._boot_in_stages(self.boot_order)
         return Expected()
 
-    def blackout_after_handover(self):
+    def _restart_all(self):
         each(Node.restart_service, self.order)
         time.sleep(self.fraction)
-        return self.blackout()
+
+    def blackout_after_handover(self):
+        """corosync keeps its quorum, so the first daemon back can serve without a majority."""
+        began = time.monotonic()
+        offsets = {node: len(node.daemon_log()) for node in self.order}
+        self._restart_all()
+        cut_power(*self.order)
+        minorities = {node.name: (began, time.monotonic()) for node, offset in offsets.items()
+                      if has_served_in_minority(node.daemon_log()[offset:], len(self.order))}
+        self._boot_in_stages(self.boot_order)
+        return Expected(minorities=minorities)
 
     def blackout_in_partition(self):
         self._split()
