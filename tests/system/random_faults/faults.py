@@ -2,6 +2,7 @@
 """The faults. Each begins and ends with all nodes on and connected."""
 import contextlib
 import signal
+import sys
 import time
 
 import cfs
@@ -137,11 +138,12 @@ class Fault:
     def blackout_after_handover(self):
         """corosync keeps its quorum, so the first daemon back can serve without a majority."""
         began = time.monotonic()
-        offsets = {node: len(node.daemon_log()) for node in self.order}
+        offsets = {node: len(node.log("daemon", sys.maxsize)) for node in self.order}
         self._restart_all()
         cut_power(*self.order)
         minorities = {node.name: (began, time.monotonic()) for node, offset in offsets.items()
-                      if has_served_in_minority(node.daemon_log()[offset:], len(self.order))}
+                      if has_served_in_minority(node.log("daemon", sys.maxsize)[offset:],
+                                                len(self.order))}
         self._boot_in_stages(self.boot_order)
         return Expected(minorities=minorities)
 

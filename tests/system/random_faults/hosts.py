@@ -46,9 +46,6 @@ class Node(power_cuts.Node):
         self.daemon = self.spawn(*command, log="daemon", env=environment, pass_fds=kept)
         self.wait_mounted(SECONDS)
 
-    def daemon_log(self):
-        return cfs.read(self.log_path("daemon")).decode(errors="replace")
-
     def check_alive(self):
         assert self.daemon.alive(), f"the daemon of {self.name} has ended by itself"
         assert not self.client or self.client.alive(), self.log("client")
