@@ -86,6 +86,11 @@ def test_a_minority_of_daemons_excuses_only_its_own_operations_at_that_time(oper
         assert found(operations, {}, [fork], minorities=minorities)
 
 
+def test_a_minority_of_daemons_excuses_no_order_without_a_fork():
+    operations = [did("share", "a"), did("share", "b"), *(did("read", one) for one in "aba")]
+    assert found(operations, {}, minorities={"n1": (0, 2)}) == ["saves seen in different orders"]
+
+
 def test_a_minority_of_daemons_must_not_lose_a_save():
     assert found([did("rename")], {}, [{}], minorities={"n1": (0, 2)}) == ["acknowledged, but lost"]
 

@@ -182,6 +182,6 @@ def broken_promises(operations, files, forks, expected):
     yield from availability(operations, expected)
     in_majority = [one for one in operations if not expected.is_in_minority(one)]
     if not expected.may_fork:
-        yield from order(in_majority)
+        yield from order(in_majority if forks else operations)
     if not expected.partitioned:
         yield from locks(in_majority)
