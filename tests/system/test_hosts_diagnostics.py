@@ -17,7 +17,8 @@ def test_broken_ssh_is_reported_and_does_not_delay_corosync(debian):
     n2("mv .ssh/authorized_keys .ssh/disabled")
     assert "SSH to n2 fails" in n1("cfsgate doctor", check=False)
     assert "SSH to n2 fails" in n1("cfsgate status")
-    attempts = "journalctl --sync; journalctl -u ssh | grep -c 'authenticating user root'"
+    # No `-u ssh`: journald cannot find the unit of a process that has already exited.
+    attempts = "journalctl --sync; journalctl | grep -c 'authenticating user root'"
     before = int(n2(attempts))
     assert "Permission denied" in n1("cfsgate cluster catch-up 2>&1", check=False)
     assert int(n2(attempts)) - before <= 3, "catch-up retried a rejected login"
