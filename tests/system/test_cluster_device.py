@@ -7,7 +7,7 @@ import pytest
 import cfs
 import cluster
 import machines
-from test_cluster_breaks import killed_at_each_step
+from test_cluster_breaks import killed_at_each_step, steps_of
 from test_cluster_changes import conf_of
 
 pytestmark = [pytest.mark.ci, pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
@@ -37,6 +37,42 @@ def test_doctor_knows_that_two_node_and_a_qdevice_do_not_start():
         assert "would not start" not in first.cfsgate("doctor", check=False).stdout
         first.exec("sed", "-i", r"s/^quorum {/&\n  two_node: 1/", "/etc/corosync/corosync.conf", check=True)
         assert "with a QDevice and two_node" in first.cfsgate("doctor", check=False).stdout
+
+
+def block_new_connections_to_qnetd(node):
+    for connection in node.exec("ss", "-Htn", "dport = 5403", check=True).stdout.splitlines():
+        port = connection.split()[3].rpartition(":")[2]
+        node.exec("ip", "rule", "add", "pref", "1", "sport", port, "lookup", "main", check=True)
+    node.exec("ip", "rule", "add", "pref", "2", "dport", "5403", "prohibit", check=True)
+
+
+@pytest.mark.long
+@pytest.mark.seconds(600)
+@pytest.mark.parametrize("blocked, configured", [(1, True), (2, True), (2, False)])
+def test_setup_fails_if_a_node_gets_no_vote(blocked, configured):
+    with machines.Machines(3) as hosts:
+        first, second, witness = hosts.nodes
+        start_witness(witness)
+        first.cfsgate("cluster", "create", "lab")
+        second.cfsgate("cluster", "join", "n1")
+        setup = ("cluster", "qdevice-setup", witness.address)
+        if configured:
+            first.cfsgate(*setup)
+            await_vote([first, second], True)
+            # The next setup restarts both services, and n1 has its vote until then.
+            second.exec("systemctl", "stop", "corosync-qdevice", check=True)
+        block_new_connections_to_qnetd(hosts[blocked])
+
+        done = first.cfsgate(*setup, check=False)
+        assert done.returncode != 0, done.stdout
+        assert f"the QDevice does not vote for n{blocked} " in done.stdout
+        assert ("device" in conf_of(first)) == configured
+        assert steps_of(first, setup)
+        machines.agree([first, second], {"n1": 1, "n2": 1})
+
+        hosts[blocked].exec("ip", "rule", "del", "pref", "2", check=True)
+        first.cfsgate(*setup)
+        first.cfsgate("cluster", "qdevice-status")
 
 
 @pytest.mark.seconds(600)

@@ -183,10 +183,10 @@ struct ActionRunner::Procedures {
 
     Status operator()(const AwaitDevice& await) const {
         if (!await.voters.empty()) return await_earlier_votes(environment, await);
-        const std::string missing =
-            CFSGATE_TRY(wait_or_interrupt(environment, kQDeviceVoteTimeout, [&] {
-                return missing_qdevice_votes(local, {Target()});
-            }));
+        std::vector<Target> nodes = await.others;
+        nodes.emplace_back();
+        const std::string missing = CFSGATE_TRY(wait_or_interrupt(
+            environment, kQDeviceVoteTimeout, [&] { return missing_qdevice_votes(local, nodes); }));
         if (missing.empty()) return {};
         return fail(Errno::TimedOut, missing + "; check that corosync-qnetd is running on the " +
                                          "server, and that its TCP port 5403 is open");

@@ -59,12 +59,14 @@ struct AwaitLinks {
     std::vector<Target> nodes;
     std::set<unsigned> links;
 };
-/// Waits until the QDevice votes for this node, or for `voters`.
+/// Waits until the QDevice votes for this node and `others`, or for `voters`.
 struct AwaitDevice {
     /// They had the vote before a change that can stop it, so the next vote seen may be the old one.
     std::vector<Target> voters = {};
     /// In a rollback: each is first tried on all of them. Only the votes decide the result.
     std::vector<NodeOperation> revival = {};
+    /// Their corosync-qdevice has just been started.
+    std::vector<Target> others = {};
 };
 /// Waits until this node is a quorate member and in sync, and `others` are online.
 struct AwaitMember {

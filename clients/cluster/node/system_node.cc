@@ -160,18 +160,20 @@ public:
     Result<DaemonStatus> daemon_status() override { return summarize(CFSGATE_TRY(status())); }
 
     Result<std::map<std::string, DeviceState>> qdevice_states() override {
-        const responses::Status daemon = CFSGATE_TRY(status());
         // The PATH of monitoring agents often lacks /usr/sbin.
         std::string tool = "/usr/sbin/corosync-quorumtool";
         if (!exists(tool)) tool = "corosync-quorumtool";
         const auto by_id = device_states_in(CFSGATE_TRY(
             checked_output(tool, read_program({tool, "-l", "-i"}, kQuorumToolTimeout))));
+        const responses::Status daemon = CFSGATE_TRY(status());
         std::map<std::string, DeviceState> states;
         for (const responses::Node& node : daemon.nodes()) {
             if (by_id.contains(node.id)) states[node.name] = by_id.at(node.id);
         }
-        // The daemon lags a little, and `status` should agree with the command that has just ended.
-        states[daemon.node] = daemon.qdevice();
+        // The daemon polls corosync, so it may still show the vote of a stopped corosync-qdevice.
+        // A vote counts once both show it; `status` then agrees with the command that has ended.
+        DeviceState& own = states[daemon.node];
+        if (own && own->is_voting()) own = daemon.qdevice();
         return states;
     }
 

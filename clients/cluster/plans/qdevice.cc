@@ -29,6 +29,7 @@ std::string qnetd_host_in(const std::string& text) {
 bool votes_for_all(const ClusterState& state) {
     return state.qdevice_votes &&
            std::ranges::all_of(state.others_online(), [&](const Target& other) {
+               if (!state.node(other.name).has_qdevice_vote.value_or(false)) return false;
                const std::optional<NodeFacts>& facts = state.node(other.name).facts;
                return !facts || (facts->has_qdevice_certificate && facts->runs_qdevice);
            });
@@ -149,7 +150,7 @@ Plan plan_qdevice_setup(const ClusterState& state, const std::string& server,
         plan.steps.push_back({{node, RestartService{Service::QDevice}}, {}, is_listed});
         if (!is_listed) plan.steps.back().undo.emplace_back(node, StopService{Service::QDevice});
     }
-    plan.steps.push_back({AwaitDevice{}, {}, is_listed});
+    plan.steps.push_back({AwaitDevice{.others = state.others_online()}, {}, is_listed});
     return plan;
 }
 
