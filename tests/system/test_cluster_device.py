@@ -66,7 +66,7 @@ def test_setup_fails_if_a_node_gets_no_vote(blocked, configured):
         done = first.cfsgate(*setup, check=False)
         assert done.returncode != 0, done.stdout
         assert f"the QDevice does not vote for n{blocked} " in done.stdout
-        assert ("device" in conf_of(first)) == configured
+        assert "device" in conf_of(first), "quorum may depend on the other node's vote"
         assert steps_of(first, setup)
         machines.agree([first, second], {"n1": 1, "n2": 1})
 

@@ -150,7 +150,9 @@ Plan plan_qdevice_setup(const ClusterState& state, const std::string& server,
         plan.steps.push_back({{node, RestartService{Service::QDevice}}, {}, is_listed});
         if (!is_listed) plan.steps.back().undo.emplace_back(node, StopService{Service::QDevice});
     }
-    plan.steps.push_back({AwaitDevice{.others = state.others_online()}, {}, is_listed});
+    plan.steps.push_back({AwaitDevice{}, {}, is_listed});
+    // No rollback from here on: if another node fails, quorum depends on this node's vote.
+    plan.steps.push_back(committed(AwaitDevice{.others = state.others_online()}));
     return plan;
 }
 

@@ -301,7 +301,8 @@ TEST(PlanQdevice, TheListHasItBeforeTheFirstOneStarts) {
     const auto change =
         std::find(made.begin(), made.end(), "apply corosync.conf version 3 on all members");
     ASSERT_NE(change, made.end());
-    EXPECT_EQ(Texts(change + 1, made.end()),
+    EXPECT_EQ(made.back(), "wait until the QDevice votes for all nodes");
+    EXPECT_EQ(Texts(change + 1, made.end() - 1),
               (Texts{"restart corosync-qdevice on node2", "restart corosync-qdevice",
                      "wait until the QDevice votes"}));
     EXPECT_TRUE(steps(plan_qdevice_remove(host)).empty());

@@ -37,7 +37,7 @@ TEST(PlanQdevice, WithALineNobodyLogsInToTheWitness) {
         EXPECT_EQ(step.find(kWitness.address), std::string::npos) << step;
     }
     EXPECT_EQ(made.front(), "install the QDevice certificate on node2");
-    EXPECT_EQ(made.back(), "wait until the QDevice votes");
+    EXPECT_EQ(made.back(), "wait until the QDevice votes for all nodes");
     EXPECT_EQ(plan.steps[1].action.as<InstallQDeviceCertificate>()->keys, kWitness.keys);
 
     Witness other = kWitness;
