@@ -69,14 +69,22 @@ TEST(DeadlinesTest, TheEndAnswersWhoIsLeft) {
 }
 
 TEST(DeadlinesTest, ACallerWhoseAnswerWasGivenUpHearsOfIt) {
-    Deadlines deadlines(std::chrono::minutes(10));
     std::vector<Errno> answers;
-    auto guarded = deadlines.guard<int>(
-        [&](const Result<int>& result) { answers.push_back(result.error().code); });
-    auto copy = guarded;
-    guarded = nullptr;
-    EXPECT_TRUE(answers.empty()) << "somebody may answer yet";
-    copy = nullptr;
+    std::promise<void> answered;
+    {
+        Deadlines deadlines(std::chrono::minutes(10));
+        auto guarded = deadlines.guard<int>([&](const Result<int>& result) {
+            answers.push_back(result.error().code);
+            answered.set_value();
+        });
+        auto copy = guarded;
+        guarded = nullptr;
+        EXPECT_TRUE(answers.empty()) << "somebody may answer yet";
+        copy = nullptr;
+        // The timer thread answers instead if it holds the last reference.
+        EXPECT_EQ(answered.get_future().wait_for(std::chrono::minutes(1)),
+                  std::future_status::ready);
+    }
     EXPECT_EQ(answers, std::vector{Errno::InputOutput});
 }
 
