@@ -28,11 +28,8 @@ Deadlines::~Deadlines() {
 }
 
 void Deadlines::drop_answered() {
-    while (!entries_.empty()) {
-        const auto call = entries_.front().call.lock();
-        if (call && !call->answered()) return;
-        entries_.pop_front();
-    }
+    // No lock(): if that reference were the last, the call's callback would run under the mutex.
+    while (!entries_.empty() && entries_.front().call.expired()) entries_.pop_front();
 }
 
 void Deadlines::watch(const std::shared_ptr<Watched>& call) {

@@ -69,23 +69,33 @@ TEST(DeadlinesTest, TheEndAnswersWhoIsLeft) {
 }
 
 TEST(DeadlinesTest, ACallerWhoseAnswerWasGivenUpHearsOfIt) {
+    Deadlines deadlines(std::chrono::minutes(10));
     std::vector<Errno> answers;
-    std::promise<void> answered;
-    {
-        Deadlines deadlines(std::chrono::minutes(10));
-        auto guarded = deadlines.guard<int>([&](const Result<int>& result) {
-            answers.push_back(result.error().code);
-            answered.set_value();
-        });
-        auto copy = guarded;
-        guarded = nullptr;
-        EXPECT_TRUE(answers.empty()) << "somebody may answer yet";
-        copy = nullptr;
-        // The timer thread answers instead if it holds the last reference.
-        EXPECT_EQ(answered.get_future().wait_for(std::chrono::minutes(1)),
-                  std::future_status::ready);
-    }
+    auto guarded = deadlines.guard<int>(
+        [&](const Result<int>& result) { answers.push_back(result.error().code); });
+    auto copy = guarded;
+    guarded = nullptr;
+    EXPECT_TRUE(answers.empty()) << "somebody may answer yet";
+    copy = nullptr;
     EXPECT_EQ(answers, std::vector{Errno::InputOutput});
+}
+
+// Another thread would run the callback under the mutex, where it could not start a request.
+TEST(DeadlinesTest, TheThreadThatAbandonsARequestAnswersIt) {
+    Deadlines deadlines(std::chrono::minutes(10));
+    std::atomic<int> answered_by_owner{0};
+    constexpr int kRequests = 50000;
+    const auto abandon_requests = [&] {
+        for (int i = 0; i < kRequests; ++i) {
+            deadlines.guard<int>([&, owner = std::this_thread::get_id()](const Result<int>&) {
+                if (std::this_thread::get_id() == owner) ++answered_by_owner;
+            });
+        }
+    };
+    std::thread other(abandon_requests);
+    abandon_requests();
+    other.join();
+    EXPECT_EQ(answered_by_owner, 2 * kRequests);
 }
 
 }  // namespace
