@@ -116,7 +116,10 @@ std::string explain_corosync_exit(Environment& environment, const std::string& s
     const std::string own = environment.local().own_configuration().value_or("");
     const std::uint64_t version = config_version_of(own).value_or(0);
     const auto [newest, place] = newest_known_version(environment, self, own);
-    const std::string remedy = "run 'cfsgate cluster join HOST' with an online member";
+    const std::string remedy =
+        "run 'cfsgate cluster join HOST' with an online member. If no member has quorum, copy "
+        "/etc/corosync/corosync.conf from the one with the newest version, and run "
+        "'cfsgate doctor --fix' here";
     if (newest > version) {
         return "corosync has exited, and its config version " + std::to_string(version) +
                " is older than version " + std::to_string(newest) + " " + place + "; " + remedy;
@@ -126,7 +129,7 @@ std::string explain_corosync_exit(Environment& environment, const std::string& s
            std::to_string(version) + ", " + remedy;
 }
 
-Status await_membership(Environment& environment) {
+Status await_membership(Environment& environment, std::uint64_t version) {
     LocalNode& local = environment.local();
     CommandClock& clock = environment.clock();
     auto next_check = clock.elapsed() + kExitCheckInterval;
@@ -135,6 +138,8 @@ Status await_membership(Environment& environment) {
         const auto status = local.daemon_status();
         if (!status) return status.error().detail;
         if (!status->member) return "the daemon is in local mode";
+        if (status->in_sync && status->ring.config_version < version)
+            return "an offline member runs the newer config version " + std::to_string(version);
         if (status->in_sync) return "";
         if (status->is_disconnected && clock.elapsed() >= next_check) {
             next_check = clock.elapsed() + kExitCheckInterval;
@@ -182,18 +187,19 @@ struct ActionRunner::Procedures {
     Status operator()(const auto& procedure) const { return run_procedure(environment, procedure); }
 
     Status operator()(const AwaitDevice& await) const {
-        if (!await.voters.empty()) return await_earlier_votes(environment, await);
-        std::vector<Target> nodes = await.others;
-        nodes.emplace_back();
-        const std::string missing = CFSGATE_TRY(wait_or_interrupt(
-            environment, kQDeviceVoteTimeout, [&] { return missing_qdevice_votes(local, nodes); }));
+        if (!await.is_restarted) return await_earlier_votes(environment, await);
+        const std::string missing =
+            CFSGATE_TRY(wait_or_interrupt(environment, kQDeviceVoteTimeout, [&] {
+                return missing_qdevice_votes(local, await.voters);
+            }));
         if (missing.empty()) return {};
-        return fail(Errno::TimedOut, missing + "; check that corosync-qnetd is running on the " +
-                                         "server, and that its TCP port 5403 is open");
+        return fail(Errno::TimedOut, missing + "; check that all nodes are online, that " +
+                                         "corosync-qnetd is running on the server, and that its " +
+                                         "TCP port 5403 is open");
     }
 
     Status operator()(const AwaitMember& await) const {
-        CFSGATE_TRY(await_membership(environment));
+        CFSGATE_TRY(await_membership(environment, await.version));
         return await_others(environment, await.others);
     }
 

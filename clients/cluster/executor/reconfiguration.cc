@@ -9,9 +9,11 @@
 #include <string>
 #include <vector>
 
+#include "clients/cluster/executor/inspection.h"
 #include "clients/cluster/executor/procedures.h"
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/model/qdevice_rules.h"
+#include "clients/cluster/model/quorum.h"
 #include "clients/terminal/output.h"
 #include "store/base/default_paths.h"
 
@@ -124,6 +126,39 @@ std::vector<Target> send_over_ssh(Environment& environment, const std::vector<Ta
     return reached;
 }
 
+/// The members to include in a rollback without quorum: those that are online or answer over SSH.
+/// Errors: the rollback is unsafe without the others.
+Result<std::vector<Target>> remaining_members(Environment& environment,
+                                              const RestoreConfiguration& restore) {
+    LocalNode& local = environment.local();
+    const DaemonStatus status = local.daemon_status().value_or(DaemonStatus());
+    ClusterState restored;
+    restored.configuration = restore.text;
+    restored.qdevice_votes = restore.had_qdevice_vote;
+    restored.local.name = status.node.empty() ? local.installation().name : status.node;
+    std::vector<std::string> present{restored.local.name};
+    append(present, status.online);
+    std::vector<Target> absent;
+    for (const Target& node : restore.others) {
+        if (!contains(present, node.name)) absent.push_back(restored.target(node.name));
+    }
+    inspect_hosts(environment, absent, restored);
+    std::vector<std::string> lost;
+    for (const Target& node : absent)
+        (restored.node(node.name).ssh == Health::Up ? present : lost).push_back(node.name);
+    for (const std::string& name : present) restored.nodes[name].corosync = Health::Up;
+
+    if (!can_restore_without(restored, lost, local.own_configuration().value_or(""))) {
+        return fail(Errno::TimedOut,
+                    "this node has no quorum and cannot reach " + joined(lost) +
+                        ", so corosync.conf stays as it is; when the cluster has quorum "
+                        "again, repeat or reverse the command");
+    }
+    std::vector<Target> remaining = restore.others;
+    std::erase_if(remaining, [&](const Target& node) { return contains(lost, node.name); });
+    return remaining;
+}
+
 Status restore_on_all(Environment& environment, const RestoreConfiguration& restore) {
     LocalNode& local = environment.local();
     const std::string text = CFSGATE_TRY(newer_than_cluster(local, restore.text));
@@ -136,8 +171,12 @@ Status restore_on_all(Environment& environment, const RestoreConfiguration& rest
         return {};
     }
 
-    if (!is_stored) CFSGATE_TRY(local.perform(WriteHostFile{default_paths::kCorosyncConf, text}));
-    const std::vector<Target> reached = send_over_ssh(environment, restore.others, text);
+    std::vector<Target> recipients = restore.others;
+    if (!is_stored) {
+        recipients = CFSGATE_TRY(remaining_members(environment, restore));
+        CFSGATE_TRY(local.perform(WriteHostFile{default_paths::kCorosyncConf, text}));
+    }
+    const std::vector<Target> reached = send_over_ssh(environment, recipients, text);
     [[maybe_unused]] const auto reloaded = local.perform(ReloadCorosync{});  // checked below
     // Quorum may depend on a QDevice that the failed text has stopped or misdirected. The wait below
     // shows whether the restarts worked.

@@ -152,7 +152,8 @@ Phrase phrase(const AwaitLinks& await) {
            (links.size() == 1 ? "link " : "links ") + joined(links);
 }
 Phrase phrase(const AwaitDevice& await) {
-    if (!await.others.empty()) return "wait until the QDevice votes for all nodes";
+    if (await.is_restarted && await.voters.size() > 1)
+        return "wait until the QDevice votes for all nodes";
     return await.revival.empty() ? "wait until the QDevice votes" : "make the QDevice vote again";
 }
 Phrase phrase(const AwaitMember& await) {

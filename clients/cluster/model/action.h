@@ -46,9 +46,11 @@ struct RepairConfiguration {
     std::string text;
 };
 /// Distributes an earlier corosync.conf with a new version. Partitioned members receive it over SSH.
+/// Without quorum, it changes nothing unless can_restore_without() allows it.
 struct RestoreConfiguration {
     std::string text;
     std::vector<Target> others;  ///< the members that were online
+    bool had_qdevice_vote = false;
 };
 /// Waits until these nodes are online after a key rotation, and reloads corosync on those that are not.
 struct AwaitRing {
@@ -59,18 +61,21 @@ struct AwaitLinks {
     std::vector<Target> nodes;
     std::set<unsigned> links;
 };
-/// Waits until the QDevice votes for this node and `others`, or for `voters`.
+/// Waits until the QDevice votes for all of `voters`.
 struct AwaitDevice {
-    /// They had the vote before a change that can stop it, so the next vote seen may be the old one.
-    std::vector<Target> voters = {};
+    std::vector<Target> voters = {Target()};
     /// In a rollback: each is first tried on all of them. Only the votes decide the result.
     std::vector<NodeOperation> revival = {};
-    /// Their corosync-qdevice has just been started.
-    std::vector<Target> others = {};
+    /// Their corosync-qdevice has just been restarted. Otherwise they had the vote before a change
+    /// that can stop it, so the next vote seen may be the old one.
+    bool is_restarted = false;
 };
 /// Waits until this node is a quorate member and in sync, and `others` are online.
 struct AwaitMember {
     std::vector<std::string> others = {};
+    /// A config version that another member runs. With an older one, quorum lasts only until
+    /// corosync meets that member and exits.
+    std::uint64_t version = 0;
 };
 
 /// Has the target, a QNetd server, issue a certificate, and installs it on this node.

@@ -27,7 +27,7 @@ std::string qnetd_host_in(const std::string& text) {
 
 /// A reinstalled member has no certificate, and an interrupted setup leaves the service stopped.
 bool votes_for_all(const ClusterState& state) {
-    return state.qdevice_votes &&
+    return state.self().has_qdevice_vote.value_or(false) &&
            std::ranges::all_of(state.others_online(), [&](const Target& other) {
                if (!state.node(other.name).has_qdevice_vote.value_or(false)) return false;
                const std::optional<NodeFacts>& facts = state.node(other.name).facts;
@@ -150,9 +150,9 @@ Plan plan_qdevice_setup(const ClusterState& state, const std::string& server,
         plan.steps.push_back({{node, RestartService{Service::QDevice}}, {}, is_listed});
         if (!is_listed) plan.steps.back().undo.emplace_back(node, StopService{Service::QDevice});
     }
-    plan.steps.push_back({AwaitDevice{}, {}, is_listed});
+    plan.steps.push_back({AwaitDevice{.is_restarted = true}, {}, is_listed});
     // No rollback from here on: if another node fails, quorum depends on this node's vote.
-    plan.steps.push_back(committed(AwaitDevice{.others = state.others_online()}));
+    plan.steps.push_back(committed(AwaitDevice{.voters = all_online(state), .is_restarted = true}));
     return plan;
 }
 

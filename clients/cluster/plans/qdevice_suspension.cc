@@ -88,7 +88,7 @@ void restore_qdevice(const ClusterState& state, Plan& plan) {
         steps.push_back({{node, RestartService{Service::QDevice}}});
         if (!is_configured) steps.back().undo.emplace_back(node, StopService{Service::QDevice});
     }
-    steps.push_back({AwaitDevice{}});
+    steps.push_back({AwaitDevice{.is_restarted = true}});
     steps.push_back({RemoveTreeFile{saved_qdevice::kConfiguration}});
     for (Step& step : steps) step.is_optional = true;
     append(plan.steps, std::move(steps));

@@ -52,6 +52,16 @@ std::uint64_t newest_version(const ClusterState& state,
     return newest;
 }
 
+/// The newest version that corosync runs on another inspected node; 0 if there is none.
+std::uint64_t newest_version_of_others(const ClusterState& state) {
+    std::uint64_t newest = 0;
+    for (const auto& [name, node] : state.nodes) {
+        if (name != state.local.name && node.facts)
+            newest = std::max(newest, node.facts->config_version);
+    }
+    return newest;
+}
+
 using NumberedNodes = std::set<std::pair<std::uint32_t, std::string>>;
 
 /// Empty: the text has no list of nodes that can be read.
@@ -288,7 +298,7 @@ Plan plan_repair(const ClusterState& state, const std::vector<SavedConfiguration
     plan.steps.push_back({RestartService{Service::Corosync}, {}, true});
     if (has_qdevice(text) && state.own_facts().has_qdevice_certificate)
         plan.steps.push_back(start_qdevice_on(Target()));
-    AwaitMember restarted;
+    AwaitMember restarted{.version = newest_version_of_others(state)};
     for (const SilentMember& member : silent) {
         if (member.error.empty()) {
             append(plan.steps, steps_to_start(member, text));

@@ -16,7 +16,8 @@ Step change_configuration(const ClusterState& state, const std::string& text) {
     // The reload ends forced quorum, so the previous configuration would have none.
     if (has_forced_quorum(state)) return committed(ChangeConfiguration{text});
     return {ChangeConfiguration{text},
-            {RestoreConfiguration{state.configuration.value_or(""), state.others_online()}}};
+            {RestoreConfiguration{state.configuration.value_or(""), state.others_online(),
+                                  state.qdevice_votes}}};
 }
 
 std::vector<Step> steps_to_finish_change(const ClusterState& state) {

@@ -312,10 +312,14 @@ TEST(PlanQdevice, TheListHasItBeforeTheFirstOneStarts) {
     EXPECT_EQ(steps(again).size(), made.size() - 1) << "a node or the witness may lack its keys";
     for (const Step& step : again.steps) EXPECT_TRUE(step.undo.empty()) << "others may need it";
     host.qdevice_votes = true;
+    host.nodes["node1"].has_qdevice_vote = true;
     EXPECT_EQ(steps(plan_qdevice_setup(host, "10.0.0.9")), steps(again)) << "node2 is unknown";
     host.nodes["node2"].has_qdevice_vote = false;
     EXPECT_EQ(steps(plan_qdevice_setup(host, "10.0.0.9")), steps(again));
     host.nodes["node2"].has_qdevice_vote = true;
+    host.nodes["node1"].has_qdevice_vote = false;
+    EXPECT_EQ(steps(plan_qdevice_setup(host, "10.0.0.9")), steps(again)) << "a stale local vote";
+    host.nodes["node1"].has_qdevice_vote = true;
     EXPECT_TRUE(steps(plan_qdevice_setup(host, "10.0.0.9")).empty());
     EXPECT_EQ(problems(plan_qdevice_setup(host, "10.0.0.8")),
               Texts{"a QDevice is already configured"});

@@ -6,6 +6,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "clients/cluster/model/quorum.h"
 #include "clients/cluster/model/validator.h"
 #include "clients/cluster/plans/membership.h"
 #include "tests/unit/clients/cluster/hosts.h"
@@ -50,6 +51,31 @@ TEST(ValidatorRollback, AChangeThatEndsForcedQuorumIsACommitPoint) {
     EXPECT_TRUE(plan.steps[0].stays);
     EXPECT_THAT(problem_of_undo(state, RestoreConfiguration{pair_configuration(), {}}),
                 testing::HasSubstr("this ends forced quorum"));
+}
+
+bool can_restore_alone(const std::string& earlier, const std::string& current, bool had_vote) {
+    ClusterState state = member(earlier);
+    set_online(state, {"node1"});
+    state.qdevice_votes = had_vote;
+    return can_restore_without(state, {"node2"}, current);
+}
+
+TEST(RollbackWithoutQuorum, MustRegainQuorumIfAMemberIsLost) {
+    const std::string pair = pair_configuration();
+    const std::string device = with_device(pair, {"10.0.0.9", "ffsplit", 1}).value();
+    EXPECT_FALSE(can_restore_alone(pair, pair, false));
+    EXPECT_FALSE(can_restore_alone(pair, device, false));
+    EXPECT_FALSE(can_restore_alone(device, pair, false));
+    EXPECT_TRUE(can_restore_alone(device, pair, true));
+    EXPECT_TRUE(can_restore_alone(device, device, true));
+    EXPECT_TRUE(can_restore_without(member(pair), {}, device));
+}
+
+TEST(RollbackWithoutQuorum, MustNotGiveQuorumToASecondPartition) {
+    const std::string pair = pair_configuration();
+    const std::string joining = with_votes(pair, "node2", 0).value();
+    EXPECT_TRUE(can_restore_alone(joining, pair, false));
+    EXPECT_FALSE(can_restore_alone(joining, with_votes(pair, "node2", 2).value(), false));
 }
 
 }  // namespace
