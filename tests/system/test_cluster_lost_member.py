@@ -37,12 +37,38 @@ def test_a_member_that_fails_before_a_rollback_can_return():
         assert "The rollback is incomplete" in printed
         assert "cannot reach n2" in printed
 
+        first.exec("ip", "rule", "del", "pref", "2", check=True)
+        await_quorum(first, True)
         second.boot()
         hosts.start(second)
         machines.agree([first, second], {"n1": 1, "n2": 1})
-        first.exec("ip", "rule", "del", "pref", "2", check=True)
         first.cfsgate(*setup)
         first.cfsgate("cluster", "qdevice-status")
+
+
+@pytest.mark.seconds(600)
+def test_a_rollback_that_gets_no_qdevice_vote_is_withdrawn():
+    with machines.Machines(3) as hosts:
+        first, second, witness = hosts.nodes
+        qnetd = start_witness(witness)
+        first.cfsgate("cluster", "create", "lab")
+        second.cfsgate("cluster", "join", "n1")
+        first.cfsgate("cluster", "qdevice-setup", witness.address)
+        wrong_port = machines.file_of(first, LOCAL_FILE).decode().replace("net {", "net {\n      port: 5499")
+        first.exec("tee", "/run/edited", input=wrong_port, check=True)
+
+        def lose_both(_process):
+            qnetd.end(signal.SIGKILL)
+            second.kill()
+
+        edit = ("cluster", "edit", "--file", "/run/edited")
+        printed = machines.run_with(first, lose_both, "wait until the QDevice votes", *edit)
+        assert machines.file_of(first, LOCAL_FILE) == machines.file_of(first, "/etc/pve/corosync.conf"), printed
+        assert "the change stays in effect" in printed
+
+        second.boot()
+        hosts.start(second)
+        machines.agree([first, second], {"n1": 1, "n2": 1})
 
 
 @pytest.mark.seconds(600)

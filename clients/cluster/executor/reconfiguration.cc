@@ -31,6 +31,9 @@ constexpr std::chrono::seconds kLinkStateAge{6};
 /// Until the token is lost, an isolated node still appears to be online.
 constexpr std::chrono::seconds kTokenLossTime{15};
 
+constexpr const char* kRepeatLater =
+    "; when the cluster has quorum again, repeat or reverse the command";
+
 std::uint64_t version_in(const std::string& text) { return config_version_of(text).value_or(0); }
 
 std::vector<std::string> offline_among(const DaemonStatus& status,
@@ -103,7 +106,7 @@ std::string rollback_obstacle(Environment& environment, const std::vector<Target
     if (!status->in_sync) return "this node has no quorum";
     const auto offline = offline_among(*status, others);
     if (!offline.empty()) {
-        return offline.front() + " is offline; when it is back, run 'cfsgate cluster join " +
+        return offline.front() + " is offline; if it does not rejoin, run 'cfsgate cluster join " +
                status->node + "' on it";
     }
     return outdated_member(environment, *status, version, tolerated);
@@ -149,14 +152,24 @@ Result<std::vector<Target>> remaining_members(Environment& environment,
     for (const std::string& name : present) restored.nodes[name].corosync = Health::Up;
 
     if (!can_restore_without(restored, lost, local.own_configuration().value_or(""))) {
-        return fail(Errno::TimedOut,
-                    "this node has no quorum and cannot reach " + joined(lost) +
-                        ", so corosync.conf stays as it is; when the cluster has quorum "
-                        "again, repeat or reverse the command");
+        return fail(Errno::TimedOut, "this node has no quorum and cannot reach " + joined(lost) +
+                                         ", so corosync.conf stays as it is" + kRepeatLater);
     }
     std::vector<Target> remaining = restore.others;
     std::erase_if(remaining, [&](const Target& node) { return contains(lost, node.name); });
     return remaining;
+}
+
+/// Returns this node and `nodes` to the cluster's configuration, so that lost members can rejoin.
+Status withdraw_rollback(Environment& environment, const std::vector<Target>& nodes) {
+    LocalNode& local = environment.local();
+    const std::string text = CFSGATE_TRY(local.tree().read("corosync.conf"));
+    if (text.empty()) return fail(Errno::NotFound, "/etc/pve/corosync.conf is missing");
+    const WriteHostFile write{default_paths::kCorosyncConf, text};
+    for (const Target& node : nodes) CFSGATE_TRY(environment.remote(node)->perform(write));
+    CFSGATE_TRY(local.perform(write));
+    CFSGATE_TRY(local.perform(ReloadCorosync{}));
+    return {};
 }
 
 Status restore_on_all(Environment& environment, const RestoreConfiguration& restore) {
@@ -190,6 +203,12 @@ Status restore_on_all(Environment& environment, const RestoreConfiguration& rest
     std::string left = wait_until(environment.clock(), kReloadTimeout, [&] {
         return rollback_obstacle(environment, reached, version, original);
     });
+    // The QDevice's vote cannot be predicted: the server may be down, or prefer the lost members.
+    if (!left.empty() && recipients.size() < restore.others.size() && has_qdevice(text) &&
+        !CFSGATE_TRY(local.daemon_status()).quorate) {
+        CFSGATE_TRY(withdraw_rollback(environment, reached));
+        left += std::string(" with either version, so the change stays in effect") + kRepeatLater;
+    }
     if (!left.empty()) return fail(Errno::TimedOut, left);
     if (!is_stored) {
         const std::string again = CFSGATE_TRY(newer_than_cluster(local, restore.text));

@@ -144,11 +144,10 @@ Plan plan_qdevice_setup(const ClusterState& state, const std::string& server,
     if (state.saved_qdevice)
         plan.steps.push_back(committed(RemoveTreeDirectory{saved_qdevice::kDirectory}));
     append(plan.steps, steps_to_certificates(state, server, cluster, token));
-    if (!is_listed) plan.steps.push_back(change_configuration(state, *text));
+    if (!is_listed) plan.steps.push_back(configure_qdevice(state, *text, all_online(state)));
     // A new QDevice is removed again if it never votes. An existing one may be voting for other nodes.
     for (const Target& node : all_online(state)) {
         plan.steps.push_back({{node, RestartService{Service::QDevice}}, {}, is_listed});
-        if (!is_listed) plan.steps.back().undo.emplace_back(node, StopService{Service::QDevice});
     }
     plan.steps.push_back({AwaitDevice{.is_restarted = true}, {}, is_listed});
     // No rollback from here on: if another node fails, quorum depends on this node's vote.

@@ -83,10 +83,9 @@ void restore_qdevice(const ClusterState& state, Plan& plan) {
         // A new node may have the certificate of an earlier cluster.
         steps.push_back({{nodes.back(), InstallSavedQDeviceCertificate{}}});
     }
-    if (!is_configured) steps.push_back(change_configuration(state, *text));
+    if (!is_configured) steps.push_back(configure_qdevice(state, *text, nodes));
     for (const Target& node : nodes) {
         steps.push_back({{node, RestartService{Service::QDevice}}});
-        if (!is_configured) steps.back().undo.emplace_back(node, StopService{Service::QDevice});
     }
     steps.push_back({AwaitDevice{.is_restarted = true}});
     steps.push_back({RemoveTreeFile{saved_qdevice::kConfiguration}});

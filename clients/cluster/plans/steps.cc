@@ -20,6 +20,13 @@ Step change_configuration(const ClusterState& state, const std::string& text) {
                                   state.qdevice_votes}}};
 }
 
+Step configure_qdevice(const ClusterState& state, const std::string& text,
+                       const std::vector<Target>& nodes) {
+    Step step = change_configuration(state, text);
+    for (const Target& node : nodes) step.undo.emplace_back(node, StopService{Service::QDevice});
+    return step;
+}
+
 std::vector<Step> steps_to_finish_change(const ClusterState& state) {
     if (state.config_applied || !state.configuration) return {};
     return {committed(ChangeConfiguration{*state.configuration})};

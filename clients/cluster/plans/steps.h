@@ -16,6 +16,10 @@ namespace cfsgate::clients {
 Step committed(Action action);
 /// Distributes corosync.conf. The rollback restores that of `state`.
 Step change_configuration(const ClusterState& state, const std::string& text);
+/// The same for a text that adds the QDevice. Its rollback stops corosync-qdevice on `nodes` only after
+/// the previous configuration is restored, because quorum may depend on the vote until then.
+Step configure_qdevice(const ClusterState& state, const std::string& text,
+                       const std::vector<Target>& nodes);
 /// Completes an interrupted change, after which some members have not loaded corosync.conf.
 std::vector<Step> steps_to_finish_change(const ClusterState& state);
 /// Waits until the online members are connected on these links. None without other members or links.
