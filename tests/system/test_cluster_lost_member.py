@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A starting corosync exits when it meets a newer config version. Commands must neither cause nor overlook that."""
+"""Rollback and repair, given that a starting corosync exits when it meets a newer configuration."""
 import signal
 
 import pytest
@@ -13,8 +13,13 @@ pytestmark = [pytest.mark.long, pytest.mark.needs(machines.why_not), pytest.mark
 LOCAL_FILE = "/etc/corosync/corosync.conf"
 
 
+def local_conf(node):
+    return machines.file_of(node, LOCAL_FILE).decode()
+
+
 def await_quorum(node, wanted):
-    cluster.wait_for(lambda: machines.status(node)["quorate"] == wanted, 90, f"quorum: {wanted}", every=0.2)
+    cluster.wait_for(lambda: machines.status(node)["quorate"] == wanted, 90,
+                     f"quorum: {wanted}", every=0.2)
 
 
 @pytest.mark.seconds(600)
@@ -33,7 +38,7 @@ def test_a_member_that_fails_before_a_rollback_can_return():
 
         setup = ("cluster", "qdevice-setup", witness.address)
         printed = machines.run_with(first, lose_second, "wait until the QDevice votes", *setup)
-        assert machines.file_of(first, LOCAL_FILE) == machines.file_of(first, "/etc/pve/corosync.conf"), printed
+        assert local_conf(first) == first.read("corosync.conf"), printed
         assert "The rollback is incomplete" in printed
         assert "cannot reach n2" in printed
 
@@ -54,7 +59,7 @@ def test_a_rollback_that_gets_no_qdevice_vote_is_withdrawn():
         first.cfsgate("cluster", "create", "lab")
         second.cfsgate("cluster", "join", "n1")
         first.cfsgate("cluster", "qdevice-setup", witness.address)
-        wrong_port = machines.file_of(first, LOCAL_FILE).decode().replace("net {", "net {\n      port: 5499")
+        wrong_port = local_conf(first).replace("net {", "net {\n      port: 5499")
         first.exec("tee", "/run/edited", input=wrong_port, check=True)
 
         def lose_both(_process):
@@ -63,7 +68,7 @@ def test_a_rollback_that_gets_no_qdevice_vote_is_withdrawn():
 
         edit = ("cluster", "edit", "--file", "/run/edited")
         printed = machines.run_with(first, lose_both, "wait until the QDevice votes", *edit)
-        assert machines.file_of(first, LOCAL_FILE) == machines.file_of(first, "/etc/pve/corosync.conf"), printed
+        assert local_conf(first) == first.read("corosync.conf"), printed
         assert "the change stays in effect" in printed
 
         second.boot()
@@ -90,11 +95,12 @@ def test_a_repair_fails_if_it_has_quorum_only_until_it_meets_a_newer_member():
             await_quorum(second, True)
             first.exec("ip", "rule", "del", *rule, check=True)
 
-        printed = machines.run_with(second, connect_late, "wait until this node has quorum", "doctor", "--fix")
+        printed = machines.run_with(second, connect_late, "wait until this node has quorum",
+                                    "doctor", "--fix")
         assert "Done" not in printed
         assert "older than version 50 on n1" in printed
         assert f"copy {LOCAL_FILE}" in printed
 
-        second.exec("tee", LOCAL_FILE, input=machines.file_of(first, LOCAL_FILE).decode(), check=True)
+        second.exec("tee", LOCAL_FILE, input=local_conf(first), check=True)
         second.cfsgate("doctor", "--fix")
         machines.agree([first, second], {"n1": 1, "n2": 2})
