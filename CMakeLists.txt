@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(cfsgate VERSION 0.4.0 LANGUAGES C CXX)
+project(cfsgate VERSION 0.5.0 LANGUAGES C CXX)
 
 include(cmake/word_size.cmake)
 

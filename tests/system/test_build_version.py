@@ -19,7 +19,9 @@ RELEASED_PACKAGES = ["0.1.0-1", "0.1.0-1+deb12", "0.1.0-1+deb13",
                      "0.2.0+20261229054852.g129cd1c-1+deb12",
                      "0.2.0+20261229054852.g129cd1c-1+deb13",
                      "0.3.0+20261230014614.g11d1ff0-1+deb12",
-                     "0.3.0+20261230014614.g11d1ff0-1+deb13"]
+                     "0.3.0+20261230014614.g11d1ff0-1+deb13",
+                     "0.4.0+20270102162449.g7a34e77-1+deb12",
+                     "0.4.0+20270102162449.g7a34e77-1+deb13"]
 RELEASE = re.search(r"project\(cfsgate VERSION (\S+)",
                     cfs.read(f"{checkout.REPOSITORY}/CMakeLists.txt").decode())[1]
 

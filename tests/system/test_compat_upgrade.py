@@ -101,6 +101,7 @@ def assert_writes_are_kept(reader, writer, count):
     (released_build.SECOND, []),
     (released_build.THIRD, []), (released_build.THIRD, ["--ack=majority"]),
     (released_build.FOURTH, []), (released_build.FOURTH, ["--ack=majority"]),
+    (released_build.FIFTH, []), (released_build.FIFTH, ["--ack=majority"]),
     (released_build.LATEST, []), (released_build.LATEST, ["--ack=majority"])])
 def test_a_cluster_is_upgraded_node_by_node(tmp_path, release, options):
     command = [released_build.daemon(release), "--foreground", *options]

@@ -247,7 +247,7 @@ def test_a_store_that_did_not_write_it_is_served(node):
 
 @pytest.mark.long
 @pytest.mark.seconds(released_build.BUILD_SECONDS + 120)
-@pytest.mark.needs(released_build.why_not)
+@pytest.mark.needs(lambda: released_build.missing_source(released_build.SECOND))
 @pytest.mark.parametrize("how", ["stop", "kill"])
 def test_the_released_binary_recognizes_the_copy(node, how):
     node.save_and_wait(c="1")

@@ -97,7 +97,8 @@ def test_a_fallback_has_every_save(node, new_program, step):  # noqa: F811
 @pytest.mark.needs(released_build.why_not, released_build.missing_fourth)
 @pytest.mark.seconds(released_build.BUILD_SECONDS + 60)
 @pytest.mark.parametrize("step", [None, "lock", "store", "pid-file"])
-@pytest.mark.parametrize("release", [released_build.FOURTH, released_build.LATEST])
+@pytest.mark.parametrize("release",
+                         [released_build.FOURTH, released_build.FIFTH, released_build.LATEST])
 def test_a_downgrade_has_every_save(node, release, step):
     released = released_build.daemon(release)
     hand_over(node)

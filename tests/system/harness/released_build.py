@@ -13,7 +13,9 @@ from harness.checkout import REPOSITORY
 # SECOND is the last release without epochs, with the legacy join requests, and with packages that
 # require each other's exact version. THIRD is the last one with the legacy claims and lineage 1.
 # FOURTH is the last one with two units, Git export 1, and nodes that stay out for their saves.
-FIRST, SECOND, THIRD, FOURTH, LATEST = "455f11f", "56b277a", "e0897f6", "129cd1c5", "11d1ff06"
+# FIFTH is the last one without mail, and whose writes do not wait for a state sync.
+FIRST, SECOND, THIRD, FOURTH, FIFTH = "455f11f", "56b277a", "e0897f6", "129cd1c5", "11d1ff06"
+LATEST = "7a34e77d"
 # Names an existing build of LATEST.
 VARIABLE = "CFSGATE_RELEASED_BUILD"
 # Names a directory with the packages of SECOND.
