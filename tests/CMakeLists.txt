@@ -53,9 +53,12 @@ function(cfsgate_background_job name label cost command)
     set_tests_properties(${name} PROPERTIES FIXTURES_SETUP ${name})
   endif()
 endfunction()
-cfsgate_background_job(check.lint check 100000
-  "exec scripts/lint --build '${PROJECT_BINARY_DIR}' \${CFSGATE_LINT_SINCE:+--since $CFSGATE_LINT_SINCE}")
-cfsgate_tier(ci check.lint)
+set(lint "exec scripts/lint --build '${PROJECT_BINARY_DIR}' \${CFSGATE_LINT_SINCE:+--since $CFSGATE_LINT_SINCE}")
+cfsgate_background_job(check.lint check 100000 "${lint} --part other")
+# An entry of its own, so that a corrected system test does not repeat clang-tidy.
+cfsgate_background_job(check.lint_python check 100000 "${lint} --part python")
+set_property(TEST check.lint_python PROPERTY RESOURCE_LOCK python_linters)
+cfsgate_tier(ci check.lint check.lint_python)
 cfsgate_background_job(build.unit build 20000000
   "exec '${CMAKE_COMMAND}' --build '${PROJECT_BINARY_DIR}' --target unit_tests")
 if(CFSGATE_SANITIZER_TESTS)

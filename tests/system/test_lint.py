@@ -125,6 +125,15 @@ def test_a_directory_stands_for_its_new_files(clone):
     assert "newer.py" in findings and "older.py" not in findings and "other.py" not in findings
 
 
+def test_each_file_is_in_one_part(clone):
+    python, other = {"tests/unused.py", "scripts/untyped"}, {"scripts/unquoted"}
+    for name in python | other:
+        clone.write(name, FAULTY[name][0])
+    for part, names in (("python", python), ("other", other)):
+        findings = clone.lint("base", "--part", part).stdout
+        assert {name for name in python | other if name in findings} == names
+
+
 def test_tests_need_no_type_annotations(clone):
     clone.write("tests/untyped.py", FAULTY["scripts/untyped"][0])
     done = clone.lint()
