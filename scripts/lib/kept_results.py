@@ -3,7 +3,8 @@
 
 They are kept in one file, whose name has the preset and the digest of the source. The file is
 replaced atomically whenever a CTest entry ends, so an interruption loses only the running entries.
-No attempt is ever removed, so a later pass does not hide a failure.
+No attempt is ever removed, so a later pass does not hide a failure. An attempt counts only while
+the test files and documents that its entry depends on are unchanged; see source_tree.py.
 
 As a program, it lists every entry. The exit code is 0 if all have passed at full size, 3 if not,
 and 1 if the file cannot be read.
@@ -21,7 +22,7 @@ from typing import Any
 import source_tree
 from tier_summary import HOW_TO_RUN, Counts
 
-FORMAT = 1
+FORMAT = 2
 INCOMPLETE = 3
 
 
@@ -38,13 +39,13 @@ class Attempt:
     counts: Counts
     seconds: float
     full_size: bool  # whether the long tier was selected, which enlarges the system tests
-    documents: str
+    inputs: str  # see source_tree.Tree.inputs()
 
     @classmethod
     def from_json(cls, fields: dict[str, Any]) -> "Attempt":
         counts = Counts(**{name: int(count) for name, count in fields["counts"].items()})
         return cls(Outcome(fields["outcome"]), counts, float(fields["seconds"]),
-                   fields["full_size"] is True, fields["documents"])
+                   fields["full_size"] is True, fields["inputs"])
 
 
 class Results:
@@ -54,6 +55,7 @@ class Results:
         directory = os.environ.get("CFSGATE_RESULTS") or f"{build}/test-results"
         self.path = pathlib.Path(directory, f"{self.key}.json")
         self.tiers: dict[str, str] = {}  # of every entry, also of those that have not run
+        self.listed_for = ""  # the digest of the loose files from which `tiers` was determined
         self.attempts: dict[str, list[Attempt]] = {}
         try:
             self._load(json.loads(self.path.read_bytes()))
@@ -67,14 +69,27 @@ class Results:
         if (stored["format"], stored["key"]) != (FORMAT, self.key):
             raise ValueError("they belong to another source tree or preset")
         self.tiers = dict(stored["tiers"])
+        self.listed_for = stored["listed_for"]
         if not set(self.tiers.values()) <= HOW_TO_RUN.keys():
             raise ValueError("unknown tier")
         self.attempts = {name: [Attempt.from_json(one) for one in attempts]
                          for name, attempts in stored["attempts"].items()}
 
+    def list_entries(self, tiers: dict[str, str]) -> None:
+        """A build can lack entries, so only a changed test file or document removes one."""
+        if self.listed_for != self.tree.loose_digest:
+            self.tiers = {name: tier for name, tier in self.tiers.items()
+                          if not source_tree.SYSTEM_ENTRY.match(name)}
+        self.tiers |= tiers
+        self.listed_for = self.tree.loose_digest
+
     def add(self, name: str, attempt: Attempt) -> None:
         self.attempts.setdefault(name, []).append(attempt)
-        stored = {"format": FORMAT, "key": self.key, "tiers": self.tiers, "attempts": self.attempts}
+        self.save()
+
+    def save(self) -> None:
+        stored = {"format": FORMAT, "key": self.key, "tiers": self.tiers,
+                  "listed_for": self.listed_for, "attempts": self.attempts}
         self.path.parent.mkdir(parents=True, exist_ok=True)
         new = self.path.with_suffix(".new")
         with new.open("w", encoding="utf-8") as file:
@@ -84,8 +99,7 @@ class Results:
         new.replace(self.path)
 
     def _valid(self, name: str) -> list[Attempt]:
-        return [one for one in self.attempts.get(name, [])
-                if one.documents == self.tree.documents or not source_tree.may_read_documents(name)]
+        return [one for one in self.attempts.get(name, []) if one.inputs == self.tree.inputs(name)]
 
     def latest(self, name: str, full_size: bool) -> Attempt | None:
         """The attempt that decides. A failure counts at any size, a pass only at its own."""
@@ -101,7 +115,8 @@ class Results:
         return attempt.outcome if attempt else Outcome.NOT_RUN
 
     def complete(self) -> bool:
-        return {self.outcome(name) for name in self.tiers} == {Outcome.PASSED}
+        return (self.listed_for == self.tree.loose_digest
+                and {self.outcome(name) for name in self.tiers} == {Outcome.PASSED})
 
     def _line(self, name: str) -> str:
         attempt = self.latest(name, full_size=True)
@@ -114,10 +129,13 @@ class Results:
         others = collections.Counter(one.outcome for one in self._valid(name) if one is not attempt)
         notes += [f"other attempts that {outcome}: {others[outcome]}"
                   for outcome in (Outcome.FAILED, Outcome.TIMED_OUT) if others[outcome]]
+        if earlier := sum(one.outcome == Outcome.FAILED and one.inputs != attempt.inputs
+                          for one in self.attempts[name]):
+            notes.append(f"attempts that failed before a change: {earlier}")
         return f"{line} ({'; '.join(notes)})"
 
     def listing(self) -> str:
-        lines = [f"source {self.tree.source}, documents {self.tree.documents}", ""]
+        lines = [f"source {self.tree.source}, tests and documents {self.tree.loose_digest}", ""]
         totals = ["", "tier   " + "".join(f"{title:>11}" for title in (*Outcome, "minutes"))]
         for tier in HOW_TO_RUN:
             names = sorted(name for name in self.tiers if self.tiers[name] == tier)
@@ -128,6 +146,8 @@ class Results:
                           + f"{seconds / 60:11.0f}")
         if not self.tiers:
             return "\n".join([*lines, "incomplete: no test has run on this source tree"])
+        if self.listed_for != self.tree.loose_digest:
+            totals.append("a test file or document has changed, so this list may lack entries")
         passed = sum(self.outcome(name) == Outcome.PASSED for name in self.tiers)
         return "\n".join([*lines, *totals, f"{'complete' if self.complete() else 'incomplete'}: "
                           f"{passed} of {len(self.tiers)} entries have passed at full size"])

@@ -21,7 +21,7 @@ from kept_results import Attempt, Outcome, Results
 from tier_summary import HOW_TO_RUN, Counts, after_retry, count_entry, format_summary, results_file
 
 RETRIES_MAX = 2
-LINT = "check.lint"
+LINTERS = {"check.lint", "check.lint_python"}
 # A wait that ended for one of these causes is not the fault of a busy machine.
 CRASH = re.compile(
     r"(?:Address|Thread|Leak|UndefinedBehavior)Sanitizer|runtime error:|SUMMARY: \w+Sanitizer"
@@ -52,10 +52,13 @@ class Run:
         self.build = build
         self.tiers = set((os.environ.get("CFSGATE_TIERS") or "default").split(","))
         tree = source_tree.identify()
-        self.results = Results(build, source_tree.Tree(built_from or tree.source, tree.documents))
+        tree.source = built_from or tree.source
+        self.results = Results(build, tree)
         self.entries = ctest_driver.inventory(build)
-        self.results.tiers |= {name: entry.tier for name, entry in self.entries.items()
-                               if not is_build(name)}
+        now = source_tree.identify()  # after a change, the entries may be those of another tree
+        if (now.source, now.loose_digest) == (tree.source, tree.loose_digest):
+            self.results.list_entries({name: entry.tier for name, entry in self.entries.items()
+                                       if not is_build(name)})
         self.counts: dict[str, Counts] = {}
         self.timed_out: set[str] = set()
         self.logs: dict[str, list[str]] = collections.defaultdict(list)
@@ -65,7 +68,7 @@ class Run:
                  if entry.tier in self.tiers and not is_build(name)}
         if since:
             os.environ["CFSGATE_LINT_SINCE"] = since
-            optional = {name for name in names if self.entries[name].tier == "ci"} - {LINT}
+            optional = {name for name in names if self.entries[name].tier == "ci"} - LINTERS
             names -= optional - changed_tests.select(optional, changed_tests.changed_files(since))
         return names
 
@@ -77,6 +80,8 @@ class Run:
                 self.counts[name] = kept.counts
                 if kept.outcome == Outcome.FAILED:
                     self.logs[name].append("in an earlier run; --resume does not repeat it")
+        if self.counts:  # the list of entries can change although none has to run
+            self.results.save()
         print(f"resuming: {len(self.counts)} of {len(names)} entries are finished", flush=True)
         return names - self.counts.keys()
 
@@ -103,13 +108,13 @@ class Run:
             self.timed_out.add(name)
         self.counts[name] = counts
         self._keep(name, Attempt(outcome, counts, ended.seconds, "long" in self.tiers,
-                                 self.results.tree.documents))
+                                 self.results.tree.inputs(name)))
 
     def _keep(self, name: str, attempt: Attempt) -> None:
-        if is_build(name) or (name == LINT and os.environ.get("CFSGATE_LINT_SINCE")):
+        if is_build(name) or (name in LINTERS and os.environ.get("CFSGATE_LINT_SINCE")):
             return
-        now, before = source_tree.identify(), self.results.tree
-        if now.source != before.source or (now != before and source_tree.may_read_documents(name)):
+        now = source_tree.identify()
+        if (now.source, now.inputs(name)) != (self.results.tree.source, attempt.inputs):
             print(f"not keeping the result of {name}: the source tree changed during the run")
         else:
             self.results.add(name, attempt)

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Identifies the source tree by its contents, and tells which tests may read its documents.
+"""Identifies the source tree by its contents, and tells which files a CTest entry depends on.
 
-As a program, it prints the digest of everything but the documents.
+The documents and the system test files are *loose*: only some entries read them. Every entry
+depends on all other files, the *source*. As a program, it prints the digest of the source.
 """
-import ast
 import dataclasses
 import functools
 import hashlib
@@ -12,21 +12,67 @@ import pathlib
 import re
 import stat
 import subprocess
+from collections.abc import Iterable, Mapping
+
+from module_graph import ModuleGraph
 
 REPOSITORY = pathlib.Path(__file__).resolve().parents[2]
 DOCUMENT = re.compile(r"docs/.*|[^/]*\.md")
+TEST_FILE = re.compile(r"tests/system/test_\w+\.py")
 GENERATED = re.compile(r"(?:^|/)(?:__pycache__|\.\w+_cache)/|\.db-(?:shm|wal)$")
-SYSTEM_ENTRY = re.compile(r"(?:[at]san\.)?system\.(\w+)")
-# Of the other CTest entries, only these are known to read no document.
-WITHOUT_DOCUMENTS = re.compile(r"(?:asan\.)?(?:build|fuzz|random|\w*simulation)\..*|check\.lint")
-# A string that is the path of a document, or of a package, which contains them all.
-DOCUMENT_PATH = re.compile(r"\S*\.(?:md|deb)|(?:\S*/)?docs(?:/\S*)?")
+SYSTEM_ENTRY = re.compile(r"(?:[at]san\.)?system\.([^.]+)")
+# Of the other CTest entries, only these are known to read no loose file, or no test file.
+READS_ONLY_SOURCE = re.compile(r"(?:asan\.)?(?:build|fuzz|random|\w*simulation)\..*|check\.lint")
+READS_NO_TEST_FILE = re.compile(r"(?:[at]san\.)?unit\..*")
 
 
 @dataclasses.dataclass(frozen=True)
+class File:
+    digest: bytes
+    python: bytes | None = None  # the text of a Python file
+
+
+def _digest(files: Mapping[str, File], names: Iterable[str]) -> str:
+    listed = b"".join(os.fsencode(name) + b"\0" + files[name].digest for name in sorted(names))
+    return hashlib.sha256(listed).hexdigest()[:20]
+
+
 class Tree:
-    source: str
-    documents: str
+    def __init__(self, files: Mapping[str, File]) -> None:
+        self._files = files
+        self._documents = set(filter(DOCUMENT.fullmatch, files))
+        self._tests = set(filter(TEST_FILE.fullmatch, files))
+        self.loose = self._documents | self._tests
+        self.loose_digest = _digest(files, self.loose)
+        self.source = _digest(files, files.keys() - self.loose)
+        self._inputs: dict[str, str] = {}
+
+    @functools.cached_property
+    def _graph(self) -> ModuleGraph:
+        return ModuleGraph({name: file.python for name, file in self._files.items()
+                            if name.endswith(".py")})
+
+    def files_of(self, entry: str) -> set[str]:
+        """The loose files that can affect the entry's result."""
+        if READS_ONLY_SOURCE.fullmatch(entry):
+            return set()
+        if READS_NO_TEST_FILE.fullmatch(entry):
+            return self._documents
+        system = SYSTEM_ENTRY.match(entry)
+        if not system or f"tests/system/test_{system[1]}.py" not in self._tests:
+            return self.loose
+        uses = self._graph.uses(f"test_{system[1]}", "conftest")
+        if uses.anything:
+            return self.loose
+        tests = self._tests & {f"tests/system/{module.removeprefix('system.')}.py"
+                               for module in uses.modules}
+        return tests | self._documents if uses.documents else tests
+
+    def inputs(self, entry: str) -> str:
+        """The digest of these files. A result is valid while it and `source` are unchanged."""
+        if entry not in self._inputs:
+            self._inputs[entry] = _digest(self._files, self.files_of(entry))
+        return self._inputs[entry]
 
 
 def _git_files(*options: str) -> list[str]:
@@ -47,50 +93,26 @@ def _files(tracked_only: bool) -> list[str]:
 
 
 @functools.cache
-def _file_digest(path: pathlib.Path, mode: int, _changed_ns: int) -> bytes:
+def _read(path: pathlib.Path, mode: int, _inode: int, _changed_ns: int) -> File:
     if stat.S_ISLNK(mode):
-        return b"l" + hashlib.sha256(os.fsencode(path.readlink())).digest()
-    return (b"x" if mode & stat.S_IXUSR else b"-") + hashlib.sha256(path.read_bytes()).digest()
+        return File(b"l" + hashlib.sha256(os.fsencode(path.readlink())).digest())
+    content = path.read_bytes()
+    return File((b"x" if mode & stat.S_IXUSR else b"-") + hashlib.sha256(content).digest(),
+                content if path.suffix == ".py" else None)
 
 
 def identify(tracked_only: bool = False) -> Tree:
     """The digests cover what Git would store, so they are equal in every checkout of a commit."""
-    source, documents = hashlib.sha256(), hashlib.sha256()
-    for name in sorted(_files(tracked_only)):
+    files = {}
+    for name in _files(tracked_only):
         path = REPOSITORY / name
         try:
             status = path.lstat()
         except FileNotFoundError:  # deleted, but still in Git's index
             continue
         if stat.S_ISREG(status.st_mode) or stat.S_ISLNK(status.st_mode):
-            (documents if DOCUMENT.fullmatch(name) else source).update(
-                os.fsencode(name) + b"\0" + _file_digest(path, status.st_mode, status.st_ctime_ns))
-    return Tree(source.hexdigest()[:20], documents.hexdigest()[:20])
-
-
-@functools.cache
-def _modules_without_documents() -> set[str]:
-    """The modules of the system tests that name no document, and import no module that does."""
-    imports: dict[str, set[str]] = {}
-    readers: set[str] = set()
-    for path in (REPOSITORY / "tests/system").rglob("*.py"):
-        names = imports.setdefault(path.stem, set())
-        for node in ast.walk(ast.parse(path.read_bytes(), str(path))):
-            if isinstance(node, ast.ImportFrom):
-                names.update((node.module or "").split("."))
-            if isinstance(node, ast.alias):
-                names.update(node.name.split("."))
-            if isinstance(node, ast.Constant) and DOCUMENT_PATH.fullmatch(str(node.value)):
-                readers.add(path.stem)
-    while more := {module for module, names in imports.items() if names & readers} - readers:
-        readers |= more
-    return set() if "conftest" in readers else imports.keys() - readers
-
-
-def may_read_documents(entry: str) -> bool:
-    if system := SYSTEM_ENTRY.match(entry):
-        return f"test_{system[1]}" not in _modules_without_documents()
-    return not WITHOUT_DOCUMENTS.fullmatch(entry)
+            files[name] = _read(path, status.st_mode, status.st_ino, status.st_ctime_ns)
+    return Tree(files)
 
 
 if __name__ == "__main__":

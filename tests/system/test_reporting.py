@@ -235,7 +235,7 @@ def test_an_interruption_reaches_the_programs_that_a_test_started(project):
                  "the program exits", 20)
 
 
-def test_a_change_repeats_everything_unless_it_is_to_a_document(project):
+def test_a_document_repeats_its_readers_and_a_source_everything(project):
     project.write("reader", f"from harness import manual\n{PASSES}")
     entries = "add_test(check.docs true)\nadd_test(simulation.short true)"
     readers = {"system.reader", "check.docs"}
@@ -245,6 +245,53 @@ def test_a_change_repeats_everything_unless_it_is_to_a_document(project):
             file.write("more")
         code, rows = project.run(PASSES, "--resume", entries=entries)
         assert (code, rows["default"], project.started()) == (0, (4, 0, 0, 0, 0), started)
+
+
+def test_a_corrected_test_repeats_its_entries_its_importers_and_the_checks(project):
+    tests = """
+        def test_it(): pass
+        @pytest.mark.long
+        def test_long(): pass
+        @pytest.mark.separately
+        def test_own(): assert {}
+    """
+    project.write("importer", f"import test_sample\n{PASSES}")
+    project.write("other", PASSES)
+    names = ("check.docs", "check.lint", "check.lint_python", "unit.store", "simulation.short")
+    gate = {"tiers": "default,long", "entries": "".join(f"add_test({n} true)\n" for n in names)}
+    assert project.run(tests.format(False), "--resume", "--complete", **gate)[0] == 1
+    assert project.run(tests.format(True), "--resume", "--complete", **gate)[0] == 0
+    assert project.started() == {"system.sample", "system.sample.long", "system.sample.own",
+                                 "system.importer", "check.docs", "check.lint_python"}
+    listing = project.listing()
+    assert listing.returncode == 0 and "attempts that failed before a change: 1" in listing.stdout
+
+
+def test_the_list_follows_added_and_removed_test_files(project):
+    def gate():
+        return project.run(PASSES, "--resume", "--complete", tiers="default,long")[0]
+    added = project.root / "tests/system/test_added.py"
+    assert gate() == 0
+    for started in ({"system.added"}, set()):  # its failure counts again when the file returns
+        project.write("added", "def test_it(): assert False")
+        assert project.listing().returncode == 3
+        assert (gate(), project.started()) == (1, started)
+        added.unlink()
+        assert (gate(), project.started()) == (0, set())
+        listing = project.listing()
+        assert listing.returncode == 0 and "system.added" not in listing.stdout
+
+
+@pytest.mark.parametrize("edited", ["sample", "other"])
+def test_an_edit_during_a_run_loses_only_the_results_that_it_affects(project, edited):
+    entries = f"""
+        add_test(unit.edit sh -c "echo >>../tests/system/test_{edited}.py")
+        set_tests_properties(unit.edit PROPERTIES COST 1000000000)
+    """
+    for _ in range(2):  # each time, the files return to the content from before the edit
+        project.write("other", PASSES)
+        assert project.run(PASSES, "--resume", entries=entries)[0] == 0
+    assert project.started() == {f"system.{edited}"}
 
 
 def test_no_result_is_kept_once_the_source_has_changed(project):
