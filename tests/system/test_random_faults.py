@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Real clusters keep the six guarantees through seeded faults."""
 import os
-import signal
-import time
 
 import pytest
 
@@ -10,6 +8,7 @@ import cfs
 import cluster
 from harness import power_cuts, prerequisites, released_build
 from random_faults import client, faults
+from random_faults.excuses import Excuse
 from random_faults.series import Plan, Series
 
 pytestmark = [pytest.mark.ci, pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster")]
@@ -51,22 +50,18 @@ def test_a_short_series():
     assert counts["undos"] and counts["hold"] and counts["share"]
 
 
-@pytest.mark.long
 @pytest.mark.seconds(600)
-def test_a_blackout_while_the_first_restarted_daemon_serves_alone(monkeypatch):
-    """A simultaneous restart takes this order only rarely."""
-    def restart_all(fault):
-        fault.victim._stop_service(signal.SIGUSR1)
-        fault.ring.restarts.append((fault.victim.name, time.monotonic()))
-        fault._work(fault.others)
-        for node in fault.others:
-            node._stop_service(signal.SIGUSR1)
-        fault.victim.start_service()
-        fault._work([fault.victim])
-        assert fault.victim.status()["cluster"]["ack_limit"] != "none"
+def test_restarts_of_all_daemons_and_all_corosyncs():
+    kinds = ["hand_over_all", "restart_all", "restart_all_corosyncs"]
+    assert Series(Plan(seed=1, faults=3, only=kinds)).run()["increment"]
 
-    monkeypatch.setattr(faults.Fault, "_restart_all", restart_all)
-    assert Series(Plan(seed=5, faults=1, only=["blackout_after_handover"])).run()["forks"]
+
+@pytest.mark.long
+@pytest.mark.seconds(1800)
+@pytest.mark.parametrize("nodes", [2, 3, 5])
+def test_many_restarts_of_all(nodes):
+    counts = Series(Plan(seed=nodes, faults=12, nodes=nodes, only=faults.RESTARTS_OF_ALL)).run()
+    assert counts["increment"]
 
 
 @pytest.mark.long
@@ -74,7 +69,7 @@ def test_a_blackout_while_the_first_restarted_daemon_serves_alone(monkeypatch):
 @pytest.mark.parametrize("nodes, aged", [(2, False), (3, False), (3, True), (5, False)])
 def test_every_kind_of_fault(nodes, aged):
     counts = Series(Plan(10 * nodes + aged, len(faults.kinds_for(nodes)), nodes, aged=aged)).run()
-    assert counts["undos"] and (counts["forks"] or nodes == 2)
+    assert counts["undos"] and (counts[Excuse.FORCED_QUORUM] or nodes == 2)
 
 
 @pytest.mark.long

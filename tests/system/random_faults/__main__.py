@@ -3,11 +3,14 @@
 import argparse
 import os
 import random
+import sys
+import traceback
 
 import cfs
 import cluster
 from random_faults import faults
 from random_faults.series import Plan, Series
+from random_faults.tally import Tally
 
 
 def program(path):
@@ -20,6 +23,24 @@ def positive(text):
     if int(text) < 1:
         raise argparse.ArgumentTypeError("expected at least 1")
     return int(text)
+
+
+def run_all(plans):
+    """Returns whether every series has passed."""
+    total, has_passed = Tally(), True
+    for plan in plans:
+        series = Series(plan)
+        try:
+            series.run()
+        except Exception:
+            traceback.print_exc()
+            has_passed = False
+        total.add(series.counts)
+        if not (has_passed or plan.keep_going):
+            break
+    if len(plans) > 1:
+        print(f"Total of all series\n{total.report()}")
+    return has_passed
 
 
 def main():
@@ -35,7 +56,7 @@ def main():
     add("--daemon", type=program, help="another cfsgated, or pmxcfs")
     add("--upgrade-from", type=program, help="begin with this cfsgated, and upgrade node by node")
     add("--aged", action="store_true", help="begin with 40 days of history")
-    add("--keep-going", action="store_true", help="finish the series after a broken promise")
+    add("--keep-going", action="store_true", help="finish all series after a broken promise")
     add("--logs", metavar="DIR", help="keep the logs of a failure")
     options = vars(parser.parse_args())
     seed, series, sizes = (options.pop(name) for name in ("seed", "series", "nodes"))
@@ -48,8 +69,9 @@ def main():
         parser.error("--upgrade-from names the daemon under test")
     if options["aged"] and (options["upgrade_from"] or options["daemon"] or "").endswith("/pmxcfs"):
         parser.error("pmxcfs cannot open an aged store")
-    for number in range(series):
-        Series(Plan(seed + number, nodes=sizes[number % len(sizes)], **options)).run()
+    plans = [Plan(seed + number, nodes=sizes[number % len(sizes)], **options)
+             for number in range(series)]
+    sys.exit(0 if run_all(plans) else 1)
 
 
 main()

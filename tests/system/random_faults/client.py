@@ -3,7 +3,6 @@
 
 It prints one Operation per line, keeps trying after any error, and ends after SIGTERM.
 """
-import collections
 import contextlib
 import errno
 import fcntl
@@ -16,6 +15,7 @@ import sys
 import threading
 import time
 import traceback
+import typing
 import zlib
 
 import nfs_rpc
@@ -24,10 +24,28 @@ MOUNT = "/etc/pve"
 NFS_PORT = 2049
 NFS3ERR_JUKEBOX = 10008
 OK, WRONG, NOT_TRUNCATED = "ok", "wrong", "not truncated"
-# `result` is one of those, or the name of an errno. `token` is unique, except that it names
-# what a "read" has seen or a "hold" has held. `longest` is the duration of the slowest system call.
-Operation = collections.namedtuple(
-    "Operation", "node interface process kind token result begin end longest")
+COUNTER = "counter"
+
+
+class Operation(typing.NamedTuple):
+    node: str
+    interface: str
+    process: str
+    kind: str
+    token: str  # unique, except that it names what a "read" has seen or a "hold" has held
+    result: str  # OK, WRONG, NOT_TRUNCATED, or the name of an errno
+    begin: float
+    end: float
+    longest: float  # the duration of the slowest call
+    retransmitted: bool = False
+
+    @property
+    def has_failed(self):
+        return self.result not in (OK, WRONG, NOT_TRUNCATED)
+
+    @property
+    def is_acknowledged_save(self):
+        return self.result == OK and self.kind in ("rename", "append", "overwrite")
 
 
 def body(token):
@@ -46,8 +64,13 @@ def own_file(node, interface, kind):
     return f"{node}-{interface}/{kind}"
 
 
-class Fuse:
+class Interface:
+    """Records how its calls went since the last reset."""
     longest = 0
+    retransmitted = False
+
+    def reset(self):
+        self.longest, self.retransmitted = 0, False
 
     def _call(self, function, *arguments):
         begin = time.monotonic()
@@ -56,6 +79,8 @@ class Fuse:
         finally:
             self.longest = max(self.longest, time.monotonic() - begin)
 
+
+class Fuse(Interface):
     def _with_file(self, path, flags, function, argument):
         file = self._call(os.open, f"{MOUNT}/{path}", flags, 0o640)
         try:
@@ -68,7 +93,7 @@ class Fuse:
         return result
 
     def read(self, path):
-        return self._with_file(path, os.O_RDONLY, os.read, 65536).decode(errors="replace")
+        return self._with_file(path, os.O_RDONLY, os.read, 1 << 20).decode(errors="replace")
 
     def write(self, path, text, append=False):
         flags = os.O_WRONLY | os.O_CREAT | (os.O_APPEND if append else os.O_TRUNC)
@@ -83,10 +108,27 @@ class Fuse:
     def rmdir(self, path):
         self._call(os.rmdir, f"{MOUNT}/{path}")
 
+    def renew(self, lock):
+        self._call(os.utime, f"{MOUNT}/{lock}", (0, int(time.time())))
 
-class Nfs:
+    def is_own(self, lock):
+        """Only the holder can renew a lock, but anyone can set the time of a removed directory."""
+        def listed():
+            parent, name = os.path.split(f"{MOUNT}/{lock}")
+            return [entry.inode() for entry in os.scandir(parent) if entry.name == name]
+
+        def renewed(file, times):
+            os.utime(file, times)
+            return os.fstat(file).st_ino
+        try:
+            inode = self._with_file(lock, os.O_RDONLY, renewed, (0, int(time.time())))
+        except (PermissionError, FileNotFoundError):
+            return False
+        return inode in self._call(listed)
+
+
+class Nfs(Interface):
     """Retransmits like a hard mount. It has no cache, and needs no NFS client in the kernel."""
-    longest = 0
     _connection = None
     _root = None
     # The reply cache outlives this process.
@@ -100,10 +142,13 @@ class Nfs:
             except ConnectionError:
                 if self._connection:
                     self._connection.close()
-                self._connection = None
+                self._connection, self.retransmitted = None, True
                 time.sleep(0.05)
 
     def _ask(self, name, *arguments):
+        return self._call(self._request, name, *arguments)
+
+    def _request(self, name, *arguments):
         def call(connection):
             connection.socket.sendall(
                 nfs_rpc.request(xid, name, *arguments, credential=connection.credential))
@@ -118,6 +163,7 @@ class Nfs:
                 raise OSError(errno.ESTALE, name)
             if reply["status"] != NFS3ERR_JUKEBOX:
                 raise OSError(reply["status"], name)
+            self.retransmitted = True
             time.sleep(0.1)
 
     def _entry(self, path):
@@ -173,13 +219,14 @@ class Worker:
 
     def _report(self, kind, token, result, begin):
         operation = Operation(self.node, self.interface, self.process, kind, token, result, begin,
-                              time.monotonic(), self.files.longest)
+                              time.monotonic(), self.files.longest, self.files.retransmitted)
         os.write(1, json.dumps(operation).encode() + b"\n")
 
     def repeat(self, stop):
         while not stop.is_set():
             token = f"{self.node}-{self.process}-{next(self._numbers):06}"
-            begin, self.files.longest = time.monotonic(), 0
+            self.files.reset()
+            begin = time.monotonic()
             try:
                 result = getattr(self, self.kind)(token) or OK
             except OSError as error:
@@ -232,20 +279,47 @@ class Worker:
             self._report("hold", lock, OK, begin)
             self.files.rmdir(lock)
 
+    def _acquire(self, lock):
+        """An earlier attempt can have failed with the lock held."""
+        try:
+            self.files.mkdir(lock)
+        except FileExistsError:
+            return self.files.is_own(lock)
+        return True
+
+    def count(self, token):
+        """Edits a file as Proxmox VE does. Each increment is a line with its token."""
+        lock, path = f"priv/lock/{self.directory}-{COUNTER}", f"{self.directory}/{COUNTER}"
+        begin = time.monotonic()
+        if self._acquire(lock):
+            text = self.files.read(path)
+            time.sleep(random.uniform(0, 0.1))  # so that a state sync can come in between
+            self._save(path, f"{text}{token}\n")
+            self._report("increment", token, OK, begin)
+            self.files.rmdir(lock)
+
+    def _is_still_open(self, path):
+        with open(path, "rb") as other, contextlib.suppress(BlockingIOError):
+            fcntl.flock(other, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            return False
+        return os.pread(self.held, 4096, 0).decode() == body("first")
+
     def keep_open(self, _):
         path = f"{MOUNT}/{self.directory}/kept"
         if self.held is None:
             self.held = os.open(path, os.O_RDONLY)
             fcntl.flock(self.held, fcntl.LOCK_EX)
-        with open(path, "rb") as other, contextlib.suppress(BlockingIOError):
-            fcntl.flock(other, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            return WRONG
-        return OK if os.pread(self.held, 4096, 0).decode() == body("first") else WRONG
+        if self._is_still_open(path):
+            return OK
+        held, self.held = self.held, None
+        with contextlib.suppress(OSError):  # its mount can be dead
+            os.close(held)
+        return WRONG
 
     def heartbeat(self, _):
         lock = f"priv/lock/ha_agent_{self.node}_lock"
         try:
-            os.utime(f"{MOUNT}/{lock}", (0, int(time.time())))
+            self.files.renew(lock)
         except FileNotFoundError:
             self.files.mkdir(lock)
         self._save(f"nodes/{self.node}/lrm_status", json.dumps({"timestamp": int(time.time())}))
@@ -253,8 +327,8 @@ class Worker:
 
 # The mean pause after each kind, in seconds.
 PAUSES = {"rename": 0.2, "append": 0.3, "overwrite": 0.3, "share": 0.5, "watch": 0.1, "lock": 0.4,
-          "keep_open": 0.3, "heartbeat": 1}
-KINDS = {"fuse": PAUSES.keys(), "nfs": PAUSES.keys() - {"keep_open", "heartbeat"}}
+          "count": 0.2, "keep_open": 0.3, "heartbeat": 1}
+KINDS = {"fuse": PAUSES.keys(), "nfs": PAUSES.keys() - {"count", "keep_open", "heartbeat"}}
 
 
 def main(directory, *interfaces):

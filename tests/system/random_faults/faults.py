@@ -2,19 +2,26 @@
 """The faults. Each begins and ends with all nodes on and connected."""
 import contextlib
 import signal
-import sys
 import time
 
 import cfs
 from harness.power_cuts import cut_power
-from random_faults.checks import Expected, has_served_in_minority
+from random_faults import restarts
 from random_faults.client import own_file
+from random_faults.excuses import Excuse
+from random_faults.expected import (Divergence, Expected, Manner, after_late_daemon,
+                                    after_power_cut)
 from random_faults.hosts import SECONDS, Node, each
 
+# Their promise needs release 0.5.0 on every node.
+RESTARTS_OF_ALL = ("hand_over_all", "restart_all", "restart_all_corosyncs",
+                   "blackout_after_handover")
 KINDS = ("kill", "handover", "freeze", "kill_corosync", "partition", "reboot", "shut_down_all",
-         "power_cut", "blackout", "blackout_after_handover", "blackout_in_partition",
-         "stale_nodes_first", "lose_disk", "force_minority", "force_survivor")
-KINDS_THAT_SPARE_COROSYNC = ("kill", "handover", "freeze", "upgrade")
+         "power_cut", "blackout", "blackout_in_partition", "stale_nodes_first", "lose_disk",
+         "lone_daemon_dies", "force_minority", "force_survivor", *RESTARTS_OF_ALL)
+# One of two nodes runs without the other, so its saves wait for no second disk.
+KINDS_THAT_NEED_THE_QDEVICE = ("kill_corosync", "partition", "reboot", "shut_down_all", "power_cut",
+                               "blackout_in_partition", "stale_nodes_first", "lone_daemon_dies")
 
 
 def kinds_for(nodes):
@@ -26,13 +33,21 @@ class Fault:
     """Each kind is a method, which returns what the clients may expect of it."""
 
     def __init__(self, ring, prng):
-        self.ring = ring
+        self.ring, self.prng = ring, prng
         self.order = prng.sample(ring.nodes, len(ring.nodes))
         self.boot_order = prng.sample(ring.nodes, len(ring.nodes))
         self.fraction = prng.random()  # of a duration that is itself part of the fault
         self.victim, *self.others = self.order
         size = prng.randint(1, max(1, (len(ring.nodes) - 1) // 2))
         self.minority, self.majority = self.order[:size], self.order[size:]
+
+    def inject(self, kind, *arguments):
+        began = time.monotonic()
+        expected = getattr(self, kind)(*arguments)
+        expected.absences = self.ring.absences
+        if self.ring.options["qdevice"] and kind in KINDS_THAT_NEED_THE_QDEVICE:
+            expected.divergences = [*expected.divergences, Divergence(Excuse.QDEVICE_VOTE, began)]
+        return expected
 
     def _work(self, nodes):
         self.ring.settle(nodes)
@@ -76,7 +91,7 @@ class Fault:
         return Expected(only_pauses=True)
 
     def kill(self):
-        return self._restart(self.victim, number=signal.SIGKILL)
+        return self._restart(self.victim, manner=Manner.KILL)
 
     def handover(self):
         return self._restart(self.victim)
@@ -91,13 +106,32 @@ class Fault:
         self.victim.resume_daemon()
         return Expected(undisturbed=self._undisturbed())
 
+    def _restart_daemons(self, manners):
+        chosen = {node: self.prng.choice(manners) for node in self.order}
+        restarts.restart_all(self.ring, self.order, self.prng, 1,
+                             lambda node: node.interrupt_service(chosen[node]), Node.resume_service)
+        return Expected(only_pauses=True, restarts_all=True,
+                        divergences=after_late_daemon(self.ring.absences))
+
+    def hand_over_all(self):
+        """As a parallel `apt upgrade` does."""
+        return self._restart_daemons([Manner.HANDOVER])
+
+    def restart_all(self):
+        return self._restart_daemons([Manner.HANDOVER, Manner.STOP, Manner.KILL])
+
+    def restart_all_corosyncs(self):
+        chosen = {node: self.prng.choice([signal.SIGTERM, signal.SIGKILL]) for node in self.order}
+        restarts.restart_all(self.ring, self.order, self.prng, len(self.majority),
+                             lambda node: node.interrupt_corosync(chosen[node]),
+                             Node.resume_corosync)
+        return Expected(restarts_all=True, divergences=after_late_daemon(self.ring.absences))
+
     def kill_corosync(self):
-        self.victim.kill_corosync()
-        if self.victim.qdevice:
-            self.victim.qdevice.end()
+        self.victim.interrupt_corosync(signal.SIGKILL)
         time.sleep(4 * self.fraction)
-        self.victim.start_corosync()
-        return Expected(partitioned=True)
+        self.victim.resume_corosync()
+        return Expected()
 
     def partition(self):
         self._split()
@@ -105,7 +139,7 @@ class Fault:
         self._work_without(self.minority)
         assert not any(map(Node.can_write, self.minority)), "a node without quorum is writable"
         self.ring.heal()
-        return Expected(partitioned=True)
+        return Expected()
 
     def reboot(self):
         self.victim.shut_down()
@@ -131,21 +165,17 @@ class Fault:
         self._boot_in_stages(self.boot_order)
         return Expected()
 
-    def _restart_all(self):
+    def blackout_after_handover(self):
+        """corosync keeps its quorum, so the last daemon to stop can save without a majority."""
         each(Node.restart_service, self.order)
         time.sleep(self.fraction)
-
-    def blackout_after_handover(self):
-        """corosync keeps its quorum, so the first daemon back can serve without a majority."""
-        began = time.monotonic()
-        offsets = {node: len(node.log("daemon", sys.maxsize)) for node in self.order}
-        self._restart_all()
+        cut = time.monotonic()
         cut_power(*self.order)
-        minorities = {node.name: (began, time.monotonic()) for node, offset in offsets.items()
-                      if has_served_in_minority(node.log("daemon", sys.maxsize)[offset:],
-                                                len(self.order))}
+        absences = self.ring.absences
+        divergences = [*after_power_cut(absences, self.ring.operations(), cut),
+                       *after_late_daemon(absences)]
         self._boot_in_stages(self.boot_order)
-        return Expected(minorities=minorities)
+        return Expected(divergences=divergences)
 
     def blackout_in_partition(self):
         self._split()
@@ -153,7 +183,7 @@ class Fault:
         cut_power(*self.order)
         self.ring.heal()
         self._boot_in_stages(self.order)
-        return Expected(partitioned=True)
+        return Expected()
 
     def stale_nodes_first(self):
         cut_power(*self.minority)
@@ -169,14 +199,28 @@ class Fault:
         self._boot_in_stages(self.majority + self.minority)
         return Expected()
 
+    def lone_daemon_dies(self):
+        """The others cannot wait for a dead node, so they serve without its last saves."""
+        each(lambda node: node.interrupt_service(Manner.HANDOVER), self.others)
+        alone = min(one.begin for one in self.ring.absences)
+        self._work([self.victim])
+        cut_power(self.victim)
+        saves = Divergence(Excuse.LONE_DAEMON_DIED, alone, time.monotonic(), self.victim.name)
+        each(Node.resume_service, self.others)
+        self._work(self.others)
+        self.victim.power_on()
+        return Expected(divergences=[saves])
+
     def force_minority(self):
+        began = time.monotonic()
         self._split()
         self._force(self.minority)
         self._work(self.majority)
         self.ring.heal()
-        return Expected(partitioned=True, may_fork=True)
+        return Expected(divergences=[Divergence(Excuse.FORCED_QUORUM, began)])
 
     def force_survivor(self):
+        began = time.monotonic()
         for node in self.others:
             node.shut_down()
         self._force([self.victim])
@@ -184,4 +228,4 @@ class Fault:
         each(Node.power_on, self.others)
         self._work(self.others)
         self.victim.power_on()
-        return Expected(may_fork=True)
+        return Expected(divergences=[Divergence(Excuse.FORCED_QUORUM, began)])

@@ -4,17 +4,17 @@ import concurrent.futures
 import json
 import os
 import pathlib
+import re
 import signal
 import time
 
 import cfs
-from cluster import cluster_lab
 from harness import packaged, power_cuts
 from random_faults import client
+from random_faults.expected import Absence, Manner
 
 SECONDS = 120
-# corosync 3.1 can abort if a QDevice registers while two nodes form their first ring.
-COROSYNC_BUG = "votequorum_nodeinfo: Assertion `sender_node != NULL' failed."
+JOINED = re.compile(rb"dcdb.*members: \d")  # pmxcfs logs this too
 
 
 def each(action, nodes):
@@ -26,6 +26,7 @@ class Node(power_cuts.Node):
     program = None  # cfsgated or pmxcfs
     client = None
     keeper = None
+    absence = None  # the latest
 
     @property
     def is_cfsgate(self):
@@ -56,11 +57,53 @@ class Node(power_cuts.Node):
         if self.is_cfsgate and number != signal.SIGKILL:
             assert self.daemon.wait() == 0, f"the daemon of {self.name} failed as it stopped"
 
-    def restart_service(self, number=None, program=None):
-        self._stop_service(number or (signal.SIGUSR1 if self.is_cfsgate else signal.SIGTERM))
-        self.cluster.restarts.append((self.name, time.monotonic()))
+    def _leave(self, manner, end_process):
+        self.absence = Absence(self.name, manner, time.monotonic())
+        self.cluster.absences.append(self.absence)
+        end_process()
+        self.absence.exited = time.monotonic()
+
+    def _return(self, start_process):
+        """The absence lasts until the daemon has joined its group, before the state sync."""
+        with open(self.log_path("daemon"), "rb") as log:
+            log.seek(0, os.SEEK_END)
+            lines = bytearray()
+
+            def has_joined():
+                self.check_alive()
+                lines.extend(log.read())
+                return JOINED.search(lines)
+            start_process()
+            cfs.wait_for(has_joined, f"the daemon of {self.name} joins", SECONDS, every=0.02)
+        self.absence.end = time.monotonic()
+
+    def interrupt_service(self, manner):
+        hands_over = manner == Manner.HANDOVER and self.is_cfsgate
+        number = (signal.SIGKILL if manner == Manner.KILL
+                  else signal.SIGUSR1 if hands_over else signal.SIGTERM)
+        self._leave(manner, lambda: self._stop_service(number))
+        if manner == Manner.STOP:
+            self.drop_descriptors()
+
+    def resume_service(self):
+        self._return(self.start_service)
+
+    def restart_service(self, manner=Manner.HANDOVER, program=None):
+        self.interrupt_service(manner)
         self.program = program or self.program
-        self.start_service()
+        self.resume_service()
+
+    def _stop_corosync(self, number):
+        processes = (self.qdevice, self.corosync)
+        for process in filter(None, reversed(processes) if number == signal.SIGKILL else processes):
+            process.end(number, SECONDS)
+        self.qdevice = self.corosync = None
+
+    def interrupt_corosync(self, number):
+        self._leave(Manner.COROSYNC, lambda: self._stop_corosync(number))
+
+    def resume_corosync(self):
+        self._return(self.start_corosync)
 
     def start_client(self):
         with open(self.cluster.operations_file, "ab") as output:
@@ -82,8 +125,7 @@ class Node(power_cuts.Node):
 
     def shut_down(self):
         """In the order of the units. The client works until it is refused."""
-        for process in filter(None, (self.qdevice, self.corosync)):
-            process.end(signal.SIGTERM, SECONDS)
+        self._stop_corosync(signal.SIGTERM)
         self.client.end(seconds=SECONDS)
         self.client = None
         self._stop_service(signal.SIGTERM)
@@ -104,26 +146,15 @@ class Node(power_cuts.Node):
         return not cfs.errno_of(cfs.write, f"{self.tree}/probe.tmp.{self.number}", b"x")
 
     def start_corosync(self):
-        try:
-            super().start_corosync()
-        except cluster_lab.LabError:
-            if self.corosync.alive():
-                raise
-            self._restart_corosync_after_its_bug()
-
-    def _restart_corosync_after_its_bug(self):
-        assert self.log("corosync").rstrip().endswith(COROSYNC_BUG), self.log("corosync")
-        print(f"    corosync aborted on {self.name}: {COROSYNC_BUG}", flush=True)
-        if self.qdevice:
-            self.qdevice.end()
-        self.start_corosync()
+        """Cluster.settle() starts the QDevice."""
+        self.corosync = self.spawn("corosync", "-f", log="corosync")
 
     def check_corosync(self):
-        if not self.corosync.alive():
-            self._restart_corosync_after_its_bug()
+        assert self.corosync.alive(), f"corosync of {self.name} has ended: {self.log('corosync')}"
 
     def is_in_group_of(self, count):
         self.check_alive()
+        self.check_corosync()
         members = cfs.read(f"{self.tree}/.members")
         return members.count(b'"online": 1') == count and self.can_write()
 
@@ -138,8 +169,9 @@ class Cluster(power_cuts.Cluster):
         for node in self.nodes:
             node.program = program
         self.load_directory = None
-        self.restarts = []
+        self.absences = []
         self.operations_file = pathlib.Path(self.directory, "logs/operations")
+        self._operations, self._parsed_bytes = [], 0
 
     def abort(self):
         super().abort()
@@ -149,26 +181,46 @@ class Cluster(power_cuts.Cluster):
         self.abort()
         super().down()
 
+    def forget_operations(self):
+        self.operations_file.write_text("")
+        self.absences, self._operations, self._parsed_bytes = [], [], 0
+
     def operations(self):
-        *lines, _unfinished = self.operations_file.read_text().split("\n")
-        return [client.Operation(*fields) for fields in json.loads(f"[{','.join(lines)}]")]
+        with open(self.operations_file, "rb") as file:
+            file.seek(self._parsed_bytes)
+            *lines, _unfinished = file.read().split(b"\n")
+        self._parsed_bytes += sum(len(line) + 1 for line in lines)
+        self._operations += (client.Operation(*json.loads(line)) for line in lines)
+        return self._operations
+
+    def _start_qdevices_of(self, nodes):
+        """corosync 3.1 can abort if a QDevice registers while the ring is forming."""
+        missing = [node for node in nodes if not node.qdevice]
+        if missing:
+            self.wait_ring([node.number for node in nodes], seconds=SECONDS)
+        for node in missing:
+            node.qdevice = node.spawn("corosync-qdevice", "-f", log="qdevice")
+        for node in missing:
+            cfs.wait_for(lambda: node.exec("corosync-quorumtool", "-l").stdout.count(" A,V,")
+                         == len(nodes), f"the QDevice votes for {node.name}", SECONDS, every=0.05)
 
     def settle(self, nodes):
-        def is_settled():
-            for node in nodes:
-                node.check_corosync()
-            return all(node.is_in_group_of(len(nodes)) for node in nodes)
-        cfs.wait_for(is_settled, f"{[node.name for node in nodes]} form a writable group", SECONDS,
-                     every=0.1)
+        if self.options["qdevice"]:
+            self._start_qdevices_of(nodes)
+        cfs.wait_for(lambda: all(node.is_in_group_of(len(nodes)) for node in nodes),
+                     f"{[node.name for node in nodes]} form a writable group", SECONDS, every=0.1)
 
     def await_progress(self, nodes, since):
-        """Until these nodes have saved in each way, through each interface."""
+        """Until these nodes have saved in each way, through each interface. The counter waits for
+        its lock's holder, so it must advance only if all nodes are present."""
         wanted = {(node.name, interface, kind) for node in nodes for interface in node.interfaces
                   for kind in ("rename", "append", "overwrite", "read")}
 
         def is_done():
             for node in nodes:
                 node.check_alive()
-            return wanted <= {(one.node, one.interface, one.kind) for one in self.operations()
-                              if one.result == client.OK and one.begin > since}
-        cfs.wait_for(is_done, "every client makes progress", SECONDS, every=0.2)
+            done = {(one.node, one.interface, one.kind) for one in self.operations()
+                    if one.result == client.OK and one.begin > since}
+            has_counted = any(kind == "increment" for _, _, kind in done)
+            return wanted <= done and (has_counted or len(nodes) < len(self.nodes))
+        cfs.wait_for(is_done, "every client makes progress", SECONDS, every=0.05)

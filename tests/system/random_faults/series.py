@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """A series of faults on one cluster. Each has its own directory, and is checked when it ends."""
-import collections
 import dataclasses
 import os
 import pathlib
@@ -13,10 +12,12 @@ from collections.abc import Sequence
 import cfs
 from harness import aged_stores, forks
 from random_faults import checks, client, faults, hosts
+from random_faults.excuses import Finding
 from random_faults.hosts import Node, each
+from random_faults.tally import Tally
 
 MARK = "mark.cfg"
-PROBLEMS_SHOWN = 5
+PROBLEMS_SHOWN = 3  # of each promise
 
 
 @dataclasses.dataclass
@@ -33,12 +34,15 @@ class Plan:
     logs: str = ""
 
     def kinds(self):
-        """No kind repeats before all others have had their turn."""
+        """No kind repeats before all others have had their turn. Restarts of all nodes come after
+        an upgrade."""
         prng, known = random.Random(self.seed), self.only or faults.kinds_for(self.nodes)
         kinds = [kind for _ in range(self.faults) for kind in prng.sample(known, len(known))]
         del kinds[self.faults:]
-        for node in range(self.nodes if self.upgrade_from else 0, 0, -1):
-            kinds.insert(node * self.faults // (self.nodes + 1), "upgrade")
+        if self.upgrade_from:
+            for node in range(self.nodes, 0, -1):
+                kinds.insert(node * self.faults // (self.nodes + 1), "upgrade")
+            kinds.sort(key=lambda kind: kind in faults.RESTARTS_OF_ALL)
         return kinds
 
 
@@ -57,7 +61,7 @@ class Series:
         self.plan = plan
         self.daemon = plan.daemon or cfs.program("cfsgated")
         self.ring = hosts.Cluster(plan.nodes, plan.upgrade_from or self.daemon)
-        self.counts = collections.Counter()
+        self.counts = Tally()
         self.steps = []
         self.checked = {}  # the files of each finished fault, by directory
 
@@ -68,12 +72,14 @@ class Series:
         self.steps.append(line)
         print(line, flush=True)
 
-    def _judge(self, problems):
-        problems = list(problems)
-        for problem in problems[:PROBLEMS_SHOWN]:
-            self._report(f"    {problem}")
-        self.counts.update(problem.partition(":")[0] for problem in problems)
-        self.counts["broken promises"] += len(problems)
+    def _judge(self, findings):
+        problems = self.counts.add_findings(findings)
+        shown = {}
+        for problem in problems:
+            shown.setdefault(problem.promise, []).append(problem)
+        for same in shown.values():
+            for problem in same[:PROBLEMS_SHOWN]:
+                self._report(f"    {problem}")
 
     def _start(self):
         ring = self.ring
@@ -92,13 +98,14 @@ class Series:
                 os.makedirs(f"{writer.tree}/{directory}/{node.name}-{interface}")
         for name in ("shared", "kept"):
             cfs.replace(f"{writer.tree}/{directory}/{name}", client.body("first").encode())
+        cfs.replace(f"{writer.tree}/{directory}/{client.COUNTER}", b"")
         ring.settle(ring.nodes)
         if self._is_cfsgate():
             forks.await_group(*ring.nodes, ack_limit="none")
         for node in ring.nodes:
             if not node.is_cfsgate:  # a power cut would take corosync.conf and these directories
                 node.exec("sync", "--file-system", "/var/lib/pve-cluster", check=True)
-        ring.operations_file.write_text("")
+        ring.forget_operations()
         each(Node.start_client, ring.nodes)
         ring.await_progress(ring.nodes, 0)
 
@@ -112,8 +119,10 @@ class Series:
     def _take_forks(self):
         """Yields the files of each fork once all nodes report it, and then discards it."""
         nodes = [node for node in self.ring.nodes if node.is_cfsgate]
-        own = [(node, fork["id"]) for node in nodes for fork in node.status()["cluster"]["forks"]
-               if fork["node"] == node.number]
+        reported = [(node, fork) for node in nodes for fork in node.status()["cluster"]["forks"]]
+        if not reported:
+            return
+        own = [(node, fork["id"]) for node, fork in reported if fork["node"] == node.number]
         forks.await_forks(nodes, len(own))
         # Nodes that have lost the same state share one fork.
         for name, node in {name: node for node, name in own}.items():
@@ -121,22 +130,22 @@ class Series:
                 node.cfsgate("checkout", f"fork-{name}", f"{target.removeprefix(node.root)}/fork")
                 yield files_in(target, "fork", self.ring.load_directory)
             node.cfsgate("merge", "--discard", "--yes", name)
-            self.counts["forks"] += 1
         forks.await_forks(nodes, 0)
 
     def _check_history(self, node, version, earlier, later):
         shown = node.cfsgate("show", f"{MARK}@{version}", check=False).stdout
         if shown != earlier:
-            yield f"wrong history: {node.name} shows {shown!r} for {earlier!r} at {version}"
+            yield Finding("wrong history",
+                          f"{node.name} shows {shown!r} for {earlier!r} at {version}")
         undo = node.cfsgate("undo", "--yes", MARK, check=False)
         self.counts["refused undos" if undo.returncode else "undos"] += 1
         if (undo.returncode, node.read(MARK)) not in ((0, earlier), (1, later)):
-            yield f"wrong undo: {node.name} has {node.read(MARK)!r} after {undo}"
+            yield Finding("wrong undo", f"{node.name} has {node.read(MARK)!r} after {undo}")
 
     def _check_replicas(self, directory):
         for node in self.ring.nodes:
             if paths := differing(files_in(node.tree, directory), self.checked[directory]):
-                yield f"a replica differs: {node.name} in {directory}: {paths}"
+                yield Finding("a replica differs", f"{node.name} in {directory}: {paths}")
 
     def _inject(self, number, kind):
         ring, directory = self.ring, f"fault{number}"
@@ -149,22 +158,14 @@ class Series:
         earlier, later = editor.read(MARK), f"{directory}\n"
         editor.write(MARK, later)
         self._start_load(editor, directory)
-        began = time.monotonic()
-        expected = fault.upgrade(self.daemon) if kind == "upgrade" else getattr(fault, kind)()
-        # With the deciding vote of a QDevice, a save waits for no second disk. A node has that vote
-        # in a partition, and also if it boots a moment before its peer.
-        if ring.options["qdevice"] and kind not in faults.KINDS_THAT_SPARE_COROSYNC:
-            expected.may_fork, expected.on_all_disks_until = True, began
-        expected.restarts = ring.restarts
+        expected = fault.inject(kind, self.daemon) if kind == "upgrade" else fault.inject(kind)
         self._stop_load()
 
         operations = ring.operations()
-        self.counts["faults"] += 1
-        self.counts.update(one.kind for one in operations if one.result == client.OK)
-        self.counts["incomplete reads"] += sum(
-            (one.kind, one.result) == ("read", client.WRONG) for one in operations)
         files = self.checked[directory] = files_in(editor.tree, directory)
-        self._judge(checks.broken_promises(operations, files, list(self._take_forks()), expected))
+        forked = list(self._take_forks())
+        self.counts.add_fault(operations, files, forked, expected)
+        self._judge(checks.findings(operations, files, forked, expected))
         self._judge(self._check_replicas(directory))
         if version is not None:
             self._judge(self._check_history(editor, version, earlier, later))
@@ -190,12 +191,14 @@ class Series:
         with self.ring:
             try:
                 self._inject_all()
-                assert not self.counts["broken promises"], dict(self.counts)
+                assert not self.counts["broken promises"], \
+                    f"{self.counts['broken promises']} broken promises"
             except Exception as error:
                 error.add_note("\n".join([str(self.plan), *self.steps]))
                 if self.plan.logs:
                     shutil.copytree(f"{self.ring.directory}/logs", self.plan.logs,
                                     dirs_exist_ok=True)
                 raise
-        print(dict(self.counts), flush=True)
+            finally:
+                print(self.counts.report(), flush=True)
         return self.counts
