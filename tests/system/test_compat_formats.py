@@ -12,7 +12,7 @@ import cfs
 import cluster
 import nfs_rpc
 import nfs_tree
-from harness import forks, journald, released_formats, releases
+from harness import forks, journald, released_formats, releases, stand_ins
 from harness.git_exports import SHOW_ALL, Export
 from harness.released_formats import GIT_EXPORT, GIT_OUTCOMES, GIT_REMOTE, MIRROR_PROGRESS, MIRRORS
 
@@ -20,10 +20,11 @@ pytestmark = [pytest.mark.ci, pytest.mark.lane("cluster")]
 
 # The samples get older, and their history must not expire.
 KEEP_HISTORY = ["--history-days", "36500"]
-since_0_3 = pytest.mark.parametrize("release", releases.SINCE_0_3)
+since_0_3 = pytest.mark.parametrize("release", releases.in_tiers(releases.SINCE_0_3))
+since_0_4 = pytest.mark.parametrize("release", releases.in_tiers(releases.SINCE_0_4))
 
 
-@pytest.fixture(name="release", params=releases.SINCE_0_2)
+@pytest.fixture(name="release", params=releases.in_tiers(releases.SINCE_0_2))
 def each_release(request):
     return request.param
 
@@ -253,6 +254,49 @@ def test_the_trial_of_another_node_is_shown_and_rolled_back(node, unpack):
     assert forks.cfsgate(node, "cat", "datacenter.cfg") == "unconfirmed"
     forks.cfsgate(node, "try", "--rollback", "--node", "n2")
     assert forks.cfsgate(node, "cat", "datacenter.cfg") == "before"
+
+
+@since_0_4
+@pytest.mark.long
+def test_the_notice_of_a_mass_deletion_names_its_directory(make_daemon, unpack):
+    daemon = make_daemon(arguments=KEEP_HISTORY)
+    unpack("mass-deletion/store", daemon.state)
+    notice, = daemon.start().status()["notices"]
+    assert (notice["kind"], notice["path"]) == ("mass-deletion", "emptied")
+    daemon.stop()
+
+
+@since_0_4
+@pytest.mark.long
+@pytest.mark.needs(cluster.why_not)
+@pytest.mark.parametrize("copy", released_formats.MAIL_STATES)
+def test_the_end_of_a_mailed_problem_is_mailed(node, unpack, copy):
+    unpack("mass-deletion/store", node.disk())
+    released_formats.start_daemon(node, *KEEP_HISTORY)
+    forks.await_group(node)
+    unpack(f"mass-deletion/{copy}", node.root + os.path.dirname(released_formats.MAIL_STATES[copy]))
+    mail = stand_ins.install_sendmail(node)
+    forks.cfsgate(node, "acknowledge")
+    stand_ins.notify(node)
+    assert "Subject: cfsgate on n1: resolved: mass-deletion\n" in mail.read_text()
+
+
+@since_0_4
+@pytest.mark.long
+@pytest.mark.needs(cluster.why_not)
+def test_a_displaced_guest_still_costs_its_node_the_ha_locks(unpack):
+    with cluster.Cluster(3, agents=False) as ring:
+        third = ring[3]
+        unpack("displaced-guests/store", third.disk())
+        unpack("displaced-guests/run",
+               third.root + os.path.dirname(released_formats.DISPLACED_GUESTS))
+        stand_ins.start_container(third, 100)
+        for node in ring.nodes:
+            node.start_daemon(*KEEP_HISTORY)
+        forks.await_group(*ring.nodes)
+        os.makedirs(f"{third.tree}/priv/lock", exist_ok=True)
+        with pytest.raises(PermissionError):
+            os.mkdir(f"{third.tree}/priv/lock/ha_agent_n3_lock")
 
 
 def test_nfs_handles_from_before_a_rollback_are_stale(make_daemon, unpack, tmp_path):

@@ -13,13 +13,11 @@ from harness.shadows import Shadow
 
 pytestmark = pytest.mark.lane("cluster")
 
-ARCHIVES = sorted(releases.DIRECTORY.glob("*/samples.tar.xz"))
 
-
-@pytest.fixture(name="unpack", params=ARCHIVES, ids=lambda archive: archive.parent.name)
+@pytest.fixture(name="unpack", params=releases.in_tiers(["e0897f6", *releases.SINCE_0_2]))
 def make_unpack(request):
     def unpack(sample, directory):
-        cfs.run("tar", "-xf", releases.samples(request.param.parent.name), "-C", directory,
+        cfs.run("tar", "-xf", releases.samples(request.param), "-C", directory,
                 "--strip-components=1", sample, check=True)
     return unpack
 

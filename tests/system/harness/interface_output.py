@@ -12,6 +12,8 @@ TYPES = {dict: "object", list: "array", str: "string", int: "integer", float: "n
 TRANSIENT = (".oldest_reader", ".waits_for", ".last_leave")
 # Lists of messages, which may become empty when messages are rewritten.
 MESSAGES = (".notes", ".warnings")
+# Lists that are empty unless edits follow each other closely. observe_neighbors() has their keys.
+NEIGHBORS = (".neighbors.edits", ".other_beginnings")
 
 
 def json_keys(value, path=""):
@@ -25,7 +27,7 @@ def json_keys(value, path=""):
     if isinstance(value, dict):
         for key, member in value.items():
             yield from json_keys(member, f"{path}.{key}")
-    elif isinstance(value, list) and not path.endswith(MESSAGES):
+    elif isinstance(value, list) and not path.endswith(MESSAGES + NEIGHBORS):
         for element in value:
             yield from json_keys(element, f"{path}[]")
 

@@ -13,7 +13,7 @@ import re
 import cfs
 import cluster
 import machines
-from harness import control_socket, interface_console, interface_names
+from harness import control_socket, interface_console, interface_names, released_formats, stand_ins
 from harness.interface_output import Observer, control_path, json_keys
 
 NO_DAEMON = """
@@ -187,6 +187,24 @@ PLANS = """
     cfsgate restore p@p --plan outdated --yes --json
     cfsgate merge --allow logins --plan outdated --json
     cfsgate cluster edit --file /run/edited.conf --allow outdated --dry-run --json
+"""
+OTHER_SOURCES = """
+    cfsgate show --from /run/e.db d/a --json
+    cfsgate diff --from /run/e.db d --json
+    cfsgate checkout --from /run/e.db /run/from-database --json
+    cfsgate restore --from /run/e.db d --dry-run --json
+    cfsgate diff --from /run/checkout h --json
+"""
+SEVERAL_EDITS = """
+    cfsgate undo --edit $(cat /run/edits) --dry-run --json
+    cfsgate undo --edit $(cat /run/edits) --json
+    cfsgate undo n/a --plan '' --json
+"""
+MAIL = f"""
+    PATH={stand_ins.SENDMAIL_DIRECTORY}:$PATH cfsgate notify --test
+    PATH={stand_ins.SENDMAIL_DIRECTORY}:$PATH cfsgate notify --test --mail-to off
+    PATH={stand_ins.SENDMAIL_DIRECTORY}:$PATH cfsgate notify --mail-to off
+    PATH={stand_ins.SENDMAIL_DIRECTORY}:$PATH cfsgate notify --mail-to admin
 """
 STOPPED_STORE = """
     cfsgate history p --state /var/lib/pve-cluster --json
@@ -439,6 +457,34 @@ def observe_plans_and_feeds(observer, node):
     observer.request(node, "saves", "(raw)", after=last, raw=True)
 
 
+def observe_neighbors(observer, node):
+    def ask(command, **fields):
+        return control_socket.request(control_path(node), {"command": command, **fields})
+    shell(node, """mkdir /etc/pve/n; cd /etc/pve/n; cp /run/two /run/plan .
+        echo 1 >first; mv first moved; echo 2 >a; echo 3 >>a""")
+    listed, = ask("history", path="n/two")["edits"]
+    observer.add("request history (part of an edit)",
+                 json_keys({key: listed[key] for key in ("other_files", "other_paths")}), listed)
+    appended, _, moved = (edit["version"] for edit in ask("history", path="n")["edits"][:3])
+    preview = ask("restore", undo=True, dry_run=True, edit_version=appended)
+    for path, entries in (("neighbors.edits", preview["neighbors"]["edits"]),
+                          ("other_beginnings", preview["other_beginnings"])):
+        observer.add(f"request restore (all {path})", json_keys({"all": entries}), preview)
+    shell(node, f"echo {moved},{listed['version']} >/run/edits")
+    observer.run(node, SEVERAL_EDITS)
+
+
+def observe_mail(observer, node):
+    stand_ins.install_sendmail(node)
+    observer.run(node, MAIL)
+    cluster.wait_for(lambda: status_of(node)["mail_senders"], 60, "a sender of mail", every=0.1)
+    released_formats.delete_many_files(node, "emptied")
+    status = status_of(node)
+    observer.add("[mass deletion] request status", json_keys({
+        "mail_senders": status["mail_senders"], "notices": status["notices"],
+        "findings": [one for one in status["findings"] if one["id"] == "mass-deletion"]}), status)
+
+
 def observe_other_trial(observer, node, other):
     @contextlib.contextmanager
     def trial():
@@ -539,9 +585,12 @@ def observe():
         observe_whole_edits(observer, first)
         observe_conditional_changes(observer, first)
         observe_plans_and_feeds(observer, first)
+        observer.run(first, OTHER_SOURCES)
+        observe_neighbors(observer, first)
         observe_other_trial(observer, first, second)
         observe_qdevice(observer, first, third)
         observe_lost_quorum(observer, first, second)
         observe_local_mode(observer, first)
         observe_audit_log(observer, first)
+        observe_mail(observer, first)
     return observer

@@ -15,7 +15,7 @@ import cfs
 import cluster
 import nfs_rpc
 import nfs_tree
-from harness import forks, journald
+from harness import forks, journald, stand_ins
 from harness.git_exports import HIDDEN, SHOW_ALL, Export
 
 TASK = "UPID:pve1:00001267:00000064:6B32F000:qmcreate:100:root@pam:"
@@ -25,6 +25,9 @@ GIT_REMOTE = "/var/lib/remote.git"
 GIT_OUTCOMES = "/run/cfsgate/control.git-exports"
 MIRRORS = "/var/lib/mirrors"
 MIRROR_PROGRESS = "/run/cfsgate/control.mirrors"
+DISPLACED_GUESTS = "/run/pve-cluster/displaced-guests"
+MAIL_STATES = {"run": "/run/cfsgate/control.mail-state",
+               "disk": "/var/lib/cfsgate-health/mail-state"}
 # The mode, owner, group and content of each host file.
 HOST_FILES = {"etc/corosync/authkey": (0o400, 0, 0, b"test key\n"),
               "etc/ssh/ssh_host_rsa_key": (0o600, 0, 0, b"test host key\n"),
@@ -267,6 +270,51 @@ def _nfs_handles(directory):
     pathlib.Path(directory, "files.json").write_text(json.dumps(files, indent=1), encoding="ascii")
 
 
+def delete_many_files(node, directory):
+    """Causes the notice of a mass deletion."""
+    os.mkdir(f"{node.tree}/{directory}")
+    for number in range(60):
+        cfs.write(f"{node.tree}/{directory}/{number}", b"content")
+    for number in range(60):
+        os.unlink(f"{node.tree}/{directory}/{number}")
+    cfs.wait_for(lambda: node.status()["notices"], "the notice", 30, every=0.1)
+
+
+def _mass_deletion(directory):
+    """A store with the notice of a mass deletion, and the state after it has been mailed."""
+    with single_node() as node:
+        start_daemon(node)
+        forks.await_group(node)
+        mail = stand_ins.install_sendmail(node)
+        delete_many_files(node, "emptied")
+        stand_ins.notify(node)
+        assert "Subject: cfsgate on n1: mass-deletion\n" in mail.read_text()
+        node.stop_daemon()
+        _copy(node.disk(), f"{directory}/store")
+        for name, path in MAIL_STATES.items():
+            _copy(node.root + path, f"{directory}/{name}/{os.path.basename(path)}")
+
+
+def _displaced_guests(directory):
+    """The store and the record of n3, after a state sync has taken its running HA container."""
+    with cluster.Cluster(3, agents=False) as ring:
+        first, second, third = ring.nodes
+        ring.start_daemons()
+        forks.await_group(*ring.nodes)
+        forks.save(third, "ha/resources.cfg", "ct: 100\n")
+        forks.save(third, "nodes/n3/lxc/100.conf", "cores: 1\n")
+        stand_ins.start_container(third, 100)
+        third.stop_daemon()
+        forks.await_group(first, second)
+        os.renames(f"{first.tree}/nodes/n3/lxc/100.conf", f"{first.tree}/nodes/n1/lxc/100.conf")
+        third.start_daemon()
+        forks.await_group(*ring.nodes)
+        third.stop_daemon()
+        _copy(third.disk(), f"{directory}/store")
+        _copy(third.root + DISPLACED_GUESTS, f"{directory}/run/displaced-guests")
+
+
 SAMPLES = {"marks": _marks, "lineage": _lineage, "host-files": _host_files,
            "git-export": _git_export, "audit": _audit, "trial-notice": _trial_notice,
-           "nfs-handles": _nfs_handles, "export-key": _export_key, "mirrors": _mirrors}
+           "nfs-handles": _nfs_handles, "export-key": _export_key, "mirrors": _mirrors,
+           "mass-deletion": _mass_deletion, "displaced-guests": _displaced_guests}

@@ -106,4 +106,4 @@ def generate(archive):
             for future in [pool.submit(write, f"{directory}/{name}")
                            for name, write in samples.items()]:
                 future.result()
-        cfs.run("tar", "-ScJf", archive, "-C", directory, *samples, check=True)
+        cfs.run("tar", "-ScJf", archive, "-C", directory, *samples, check=True, timeout=600)

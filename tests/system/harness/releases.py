@@ -10,6 +10,8 @@ import pathlib
 import shutil
 import tempfile
 
+import pytest
+
 import cfs
 
 DIRECTORY = pathlib.Path(cfs.DATA, "releases")
@@ -17,6 +19,15 @@ NAMES = sorted(path.name for path in DIRECTORY.iterdir() if path.is_dir())
 BUILDS_OF_0_1 = ("455f11f", "56b277a", "e0897f6")
 SINCE_0_2 = [name for name in NAMES if name not in BUILDS_OF_0_1]
 SINCE_0_3 = [name for name in SINCE_0_2 if name != "129cd1c5"]
+SINCE_0_4 = [name for name in SINCE_0_3 if name != "11d1ff06"]
+# The next release writes every format of these, so CI need not open their samples too.
+ONLY_IN_LONG = ("11d1ff06",)
+
+
+def in_tiers(names):
+    """The releases as parameters of a test."""
+    return [pytest.param(name, marks=[pytest.mark.long] if name in ONLY_IN_LONG else [])
+            for name in names]
 
 
 @functools.cache
