@@ -59,6 +59,7 @@ add_library(cfsgate_replication STATIC
   node/activity_record.cc
   node/change_queue.cc
   node/cluster_node.cc
+  node/daemon_wait.cc
   node/group_link.cc
   node/majority_answers.cc
   node/majority_gate.cc

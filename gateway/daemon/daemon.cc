@@ -236,7 +236,7 @@ Status Daemon::start_components(Database& database) {
     if (!options_.ipc.empty()) CFSGATE_TRY(ipc_->start(options_, node_.www_data, logging_));
 
     // Stops after the mount: stopping waits for a probe, which the stopped session does not answer.
-    auto& watchdog = components_.add<WatchdogComponent>();
+    watchdog_ = &components_.add<WatchdogComponent>();
     components_.add<MountComponent>(handover_);
     // Stops before the mount: waiting callers must have their responses, or the unmount would hang.
     components_.on_stop("the sequencer", [this] { core_->sequencer().stop(); });
@@ -264,9 +264,10 @@ Status Daemon::start_components(Database& database) {
     database.start(core_->sequencer());
     // Last, because the server has to answer calls as soon as it is mounted.
     if (options_.mount_type == MountType::Nfs) CFSGATE_TRY(mount());
-    watchdog.start(has_mount(options_) ? watched_mount(options_.mount_point)
-                                       : watched_store(database.store(), options_.state_directory),
-                   logging_);
+    watchdog_->start(has_mount(options_)
+                         ? watched_mount(options_.mount_point)
+                         : watched_store(database.store(), options_.state_directory),
+                     logging_);
     return {};
 }
 
@@ -324,6 +325,7 @@ int Daemon::serve() {
     }
     // Before the sync, a call that has waited through the restart would fail for lack of quorum.
     nfs_->resume();
+    watchdog_->begin_probing();
     phase_ = "serving the mount";
     const int result = handover_.serve();
     if (result != 0) {

@@ -25,6 +25,7 @@ class Database;
 class FileSystemComponent;
 class IpcComponent;
 class Membership;
+class WatchdogComponent;
 
 /// Create it after fork_to_background(), and before any other thread.
 class Daemon {
@@ -70,6 +71,7 @@ private:
     FileSystemComponent* core_ = nullptr;
     NfsService* nfs_ = nullptr;
     IpcComponent* ipc_ = nullptr;
+    WatchdogComponent* watchdog_ = nullptr;
     Membership* membership_ = nullptr;      ///< null in local mode
     std::unique_ptr<StopSignals> signals_;  ///< last: its thread limits the shutdown of the others
 };

@@ -81,6 +81,10 @@ void WatchdogComponent::start(Watched watched, Logging& logging) {
     }
 }
 
+void WatchdogComponent::begin_probing() {
+    if (watchdog_) watchdog_->begin_probing();
+}
+
 void WatchdogComponent::stop() { watchdog_.reset(); }
 
 Status WatchdogComponent::report(responses::Status& status) const {

@@ -48,6 +48,7 @@ class WatchdogComponent final : public Component {
 public:
     /// Does nothing unless systemd expects watchdog notifications.
     void start(Watched watched, Logging& logging);
+    void begin_probing();
 
     const char* name() const override { return "the watchdog"; }
     void stop() override;

@@ -33,7 +33,9 @@ Watched watched_store(const store::Store& store, const std::string& directory) {
 }
 
 Watchdog::Watchdog(Watched watched, std::chrono::microseconds interval, Logger log)
-    : watched_(std::move(watched)), period_(interval / 2), log_(std::move(log)) {
+    : watched_(std::move(watched)), period_(interval / 2), log_(std::move(log)) {}
+
+void Watchdog::begin_probing() {
     // After a failure the next sign is due soon, and a mount that answers again has to be seen before.
     worker_.repeat("watchdog", "probing the mount",
                    [this] { return probe() ? period_ : std::min(period_, kAfterFailure); });

@@ -43,6 +43,8 @@ class Watchdog {
 public:
     Watchdog(Watched watched, std::chrono::microseconds interval, Logger log);
 
+    /// Call it once, when requests are about to be answered. They wait on purpose until then.
+    void begin_probing();
     std::optional<ProbeResult> last() const CFSGATE_EXCLUDES(mutex_);
 
 private:

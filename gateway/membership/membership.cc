@@ -5,12 +5,17 @@
 
 #include "gateway/file_system/await.h"
 #include "gateway/membership/corosync_conf.h"
+#include "replication/node/daemon_wait.h"
 #include "store/base/clock.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
 
-constexpr std::chrono::seconds kSyncTimeout{10};
+/// How long requests wait for corosync to report quorum.
+constexpr std::chrono::seconds kQuorumTimeout{10};
+/// The same in total if it has, so that the wait for other daemons and a state sync fit in.
+constexpr std::chrono::seconds kSyncTimeout =
+    replication::kWaitForDaemons + std::chrono::seconds(5);
 constexpr std::chrono::milliseconds kSyncPollInterval{5};
 
 /// The votes of another cluster would end a period of forced quorum that is still in effect.
@@ -70,9 +75,10 @@ void Membership::stop_join_listener() { join_listener_.reset(); }
 
 void Membership::await_sync(FileSystem& files,
                             const std::function<bool(std::chrono::milliseconds)>& sleep) const {
-    const auto deadline = std::chrono::steady_clock::now() + kSyncTimeout;
-    for (auto now = std::chrono::steady_clock::now(); now < deadline;
-         now = std::chrono::steady_clock::now()) {
+    const auto start = std::chrono::steady_clock::now();
+    const auto timeout = [this] { return cluster_.quorate() ? kSyncTimeout : kQuorumTimeout; };
+    auto now = start;
+    for (; now < start + timeout(); now = std::chrono::steady_clock::now()) {
         const auto status = cluster_.cluster_status();
         const auto& votes = status.votes;
         if (status.is_foreign || status.is_other_corosync) return;
@@ -80,13 +86,13 @@ void Membership::await_sync(FileSystem& files,
         if (status.quorate && status.configuration.state == replication::GroupState::InSync) {
             const auto caught_up = await<void>(
                 [&files](FileSystem::Done<void> done) { files.catch_up(std::move(done)); },
-                std::chrono::ceil<std::chrono::milliseconds>(deadline - now), {});
+                std::chrono::ceil<std::chrono::milliseconds>(start + kSyncTimeout - now), {});
             if (caught_up) return;
         }
         if (!sleep(kSyncPollInterval)) return;
     }
     log_->warn("cluster not ready after {} s; serving this node's local state",
-               kSyncTimeout.count());
+               std::chrono::floor<std::chrono::seconds>(now - start).count());
 }
 
 void Membership::stop() {

@@ -37,15 +37,29 @@ bool has_any_of(const std::vector<NodeId>& nodes, const std::set<NodeId>& wanted
     return std::ranges::any_of(nodes, [&](NodeId node) { return wanted.contains(node); });
 }
 
+std::string name_in(const ClusterConfig& config, NodeId id) {
+    const auto node = std::ranges::find(config.nodes, id, &ConfiguredNode::id);
+    return node == config.nodes.end() ? "not in the node list" : node->name;
+}
+
+/// Why a node that has corosync's quorum does not show it yet.
+std::string describe_wait(const std::vector<NodeId>& awaited, const ClusterConfig& config) {
+    if (awaited.empty()) return "waiting for the state sync";
+    std::string nodes;
+    for (const NodeId id : awaited) {
+        nodes += std::string(nodes.empty() ? "" : ", ") + "node " + std::to_string(id.value()) +
+                 " (" + name_in(config, id) + ")";
+    }
+    return "waiting up to " + std::to_string(kWaitForDaemons.count()) + " s for the daemon of " +
+           nodes;
+}
+
 /// Logs each of `nodes` that `others` lacks.
 void log_missing(const std::vector<NodeId>& nodes, const std::vector<NodeId>& others,
                  const ClusterConfig& config, const char* event, const Logger& log) {
     for (const NodeId id : nodes) {
         if (std::ranges::count(others, id) > 0) continue;
-        const auto node =
-            std::ranges::find_if(config.nodes, [&](auto& one) { return one.id == id; });
-        log->info("node {} ({}) {}", id.value(),
-                  node == config.nodes.end() ? "not in the node list" : node->name, event);
+        log->info("node {} ({}) {}", id.value(), name_in(config, id), event);
     }
 }
 
@@ -64,7 +78,7 @@ ClusterNode::ClusterNode(store::Store& store, ClusterOptions options, NodePorts&
       rotation_(ports, [this](SyncCompletion back) { catch_up(std::move(back)); }),
       majority_(options_, ports, configuration_, quorum_),
       next_verify_(ports.now() + options_.verify_every),
-      shown_(ports, configuration_, quorum_, options_.clock, options_.is_cold_start) {}
+      shown_(ports, configuration_, quorum_, options_.clock, options_.is_cold_start, log_) {}
 
 // --- Callers ---
 
@@ -137,6 +151,7 @@ void ClusterNode::send_raw(GroupOperation operation, Completion done,
 
 void ClusterNode::on_quorum(bool quorate, std::vector<NodeId> ring) {
     quorum_.set_ring(quorate, std::move(ring));
+    shown_.on_ring();
     configuration_.feed(RingChanged{quorum_.ring()});
     values_.link().feed(RingChanged{quorum_.ring()});
     // Not otherwise: a corosync that is ending takes a second to answer.
@@ -151,6 +166,7 @@ void ClusterNode::on_quorum(bool quorate, std::vector<NodeId> ring) {
 
 void ClusterNode::on_corosync_lost() {
     quorum_.lose_corosync();
+    shown_.on_corosync_lost();
     activity_.on_quorum(Basis::None, {}, ports_.now());
     configuration_.feed(RingChanged{});
     values_.link().feed(RingChanged{});
@@ -303,6 +319,7 @@ struct ClusterNode::Performer {
     ClusterNode& node;
 
     void operator()(Apply apply) const {
+        node.shown_.on_change_delivered();
         OrderedChange change;
         if (apply.own_count) change.own = node.queue_.take_ordered(*apply.own_count);
         change.what = std::move(apply);
@@ -385,8 +402,13 @@ void ClusterNode::given_up(std::uint64_t own_count, const Error& error) {
 
 // --- Sending ---
 
+void ClusterNode::announce_service() {
+    if (shown_.must_announce()) send_raw(Operation(Delete{kMarkerPath}));
+}
+
 void ClusterNode::flush() {
     majority_.advance();
+    announce_service();
     send_held();
     configuration_.flush();
     values_.link().flush();
@@ -496,7 +518,8 @@ ClusterStatus ClusterNode::describe() const {
     if (!quorate()) status.why_not_quorate = quorum_.why_not(configuration_.members());
     const auto refusal = refusal_.get();
     status.cannot_sync = status.awaits_sync && refusal;
-    if (status.awaits_sync) status.why_not_quorate = "waiting for the state sync";
+    if (status.awaits_sync)
+        status.why_not_quorate = describe_wait(shown_.awaited_daemons(), corosync_config_);
     if (refusal && status.awaits_sync)
         status.why_not_quorate = "it cannot sync: " + refusal->detail;
     status.is_foreign = !foreign_to_.empty();

@@ -80,7 +80,9 @@ public:
 
     /// Sends what can be sent now.
     void flush();
-    /// The same in steps: held changes go to the links, then each link to corosync.
+    /// The same in steps: a marker ends the wait of other members (daemon_wait.h), held changes go to
+    /// the links, then each link to corosync.
+    void announce_service();
     void send_held();
     /// For the applier, in this order.
     std::vector<Work> take_works() { return std::exchange(works_, {}); }
@@ -91,6 +93,7 @@ public:
     ValuesGroup& values() { return values_; }
     const ValuesGroup& values() const { return values_; }
     ShownQuorum& shown_quorum() { return shown_; }
+    const ShownQuorum& shown_quorum() const { return shown_; }
     ActivityRecord& activity() { return activity_; }
 
     /// Leaves the groups.

@@ -30,10 +30,16 @@ bool Quorum::daemons_are_few(const std::vector<NodeId>& members) const {
     return !votes_ || votes_of_group(members) < votes_->needed;
 }
 
-bool Quorum::has_majority() const {
+bool Quorum::is_majority(const std::vector<NodeId>& nodes) const {
     std::uint32_t all = 0;
     for (const ConfiguredNode& node : nodes_) all += node.votes;
-    return 2 * votes_of(ring_) > all;
+    return 2 * votes_of(nodes) > all;
+}
+
+std::vector<NodeId> Quorum::without_daemon(const std::vector<NodeId>& members) const {
+    std::vector<NodeId> nodes = ring_;
+    std::erase_if(nodes, [&](NodeId node) { return std::ranges::count(members, node) > 0; });
+    return nodes;
 }
 
 Basis Quorum::basis() const {

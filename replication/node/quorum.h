@@ -37,7 +37,10 @@ public:
     /// Whether the ring has quorum, and the daemons in the group have too few votes.
     bool daemons_are_few(const std::vector<NodeId>& members) const;
     /// Whether the nodes in the ring have more than half of the configured votes.
-    bool has_majority() const;
+    bool has_majority() const { return is_majority(ring_); }
+    bool is_majority(const std::vector<NodeId>& nodes) const;
+    /// The nodes in the ring that are not members.
+    std::vector<NodeId> without_daemon(const std::vector<NodeId>& members) const;
     /// `pvecm expected` bypasses the daemon, so forced quorum is recognized by the votes.
     Basis basis() const;
 

@@ -390,7 +390,7 @@ bool Process::can(Action action) const {
         case Action::Send: return node_.configuration().has_to_send();
         case Action::ValuesSend: return node_.values().link().has_to_send();
         case Action::Tick:
-            return awaits_majority_ || waits_for_time(node_.configuration()) ||
+            return awaits_majority_ || awaits_daemons() || waits_for_time(node_.configuration()) ||
                    waits_for_time(node_.values().link());
         case Action::Flush: return !durable_.empty();
     }
@@ -496,6 +496,7 @@ void Process::answer(std::uint64_t call, const Result<Outcome>& result) {
 
 void Process::take_in() {
     sabotage_node();
+    node_.announce_service();
     awaits_majority_ = node_.majority().gate().size() > 0;
     if (lineage_ && acknowledges_weakly()) world_.weakened(setup_.node);
     const auto verification = has_summed_ ? node_.describe().last_verification : std::nullopt;
@@ -524,6 +525,9 @@ void Process::take_in() {
         works_.push_back(std::move(work));
     }
     hand_over();
+    if (!node_.quorate() || has_arrived(configuration_)) return;
+    if (auto barrier = node_.shown_quorum().on_group_drained())
+        works_.emplace_back(std::move(*barrier));
 }
 
 void Process::take_in(OrderedChange ordered, std::vector<Change>& changes) {

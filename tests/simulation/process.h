@@ -162,7 +162,10 @@ public:
     }
     bool is_quiet() const;
     bool acknowledges_weakly();
-    bool is_quorate() const { return node_.quorate(); }
+    bool shows_quorum() const { return node_.shown_quorum().is_shown(); }
+    bool awaits_daemons() const {
+        return node_.quorate() && !node_.shown_quorum().awaited_daemons().empty();
+    }
     bool has(const std::string& path) const {
         return must(store_->read())->resolve(path).has_value();
     }

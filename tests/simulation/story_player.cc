@@ -168,6 +168,23 @@ void StoryPlayer::run_until_stable() {
     throw Broken("the nodes keep replacing each other's state");
 }
 
+/// A daemon may wait only if another is missing in its ring, and no member of its group serves.
+void StoryPlayer::end_waits_for_daemons() {
+    const auto serves = [this](std::size_t node) {
+        return is_up(node) && process(node).is_synced() && process(node).shows_quorum();
+    };
+    for (const std::size_t node : all_nodes()) {
+        if (!is_up(node) || !process(node).awaits_daemons()) continue;
+        const Ring ring = ring_of(node);
+        if (std::ranges::any_of(ring, serves))
+            throw Broken("node " + std::to_string(node + 1) + " waits although a member serves");
+        if (std::ranges::all_of(ring, [this](std::size_t member) { return is_up(member); }))
+            throw Broken("node " + std::to_string(node + 1) + " waits although all have joined");
+        process(node).pass_time(std::chrono::milliseconds(replication::kWaitForDaemons).count());
+        run();
+    }
+}
+
 void StoryPlayer::settle() {
     do {
         NodeViews before = look();
@@ -177,6 +194,7 @@ void StoryPlayer::settle() {
             if (is_up(node) && process(node).is_synced()) process(node).pass_time(0);
         }
         run();
+        end_waits_for_daemons();
         views_ = look();
         for (const Ring& ring : quorum_.rings()) referee_.check_ring(ring, before, views_);
     } while (reload_corosync());
@@ -218,7 +236,7 @@ NodeViews StoryPlayer::look() const {
         const Process& daemon = process(node);
         view.is_up = true;
         view.is_synced = daemon.is_synced();
-        view.shows_quorum = daemon.is_quorate();
+        view.shows_quorum = daemon.shows_quorum();
         view.tree = daemon.tree();
         view.changes = daemon.creations();
         for (const std::string& name : view.changes) {

@@ -44,6 +44,7 @@ private:
     std::string outcome() const;
 
     void run(std::uint64_t steps_max = UINT64_MAX);
+    void end_waits_for_daemons();
     void settle();
     void run_until_stable();
     bool reload_corosync();

@@ -221,6 +221,7 @@ cfsgate_test(replication_test PROGRAM replication THREADS
     replication/local_sequencer_test.cc
     replication/node/absences_test.cc
     replication/node/cluster_node_test.cc
+    replication/node/daemon_wait_test.cc
     replication/node/majority_gate_test.cc
     replication/node/own_cluster_test.cc
     replication/node/rotation_gate_test.cc

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replication/node/daemon_wait.h"
+
+#include <algorithm>
+#include <string>
+
+namespace cfsgate::replication {
+namespace {
+
+std::string listed_ids(const std::vector<NodeId>& nodes) {
+    std::string text;
+    for (const NodeId node : nodes)
+        text += (text.empty() ? "" : ", ") + std::to_string(node.value());
+    return text;
+}
+
+}  // namespace
+
+bool DaemonWait::has_enough(const std::vector<NodeId>& members) const {
+    if (needed_ == Needed::Nobody || has_serving_member_) return true;
+    if (needed_ == Needed::Majority && quorum_.is_majority(members)) return true;
+    return quorum_.without_daemon(members).empty();
+}
+
+bool DaemonWait::must_wait(const std::vector<NodeId>& members, SteadyTime now) {
+    awaited_.clear();
+    if (has_enough(members)) return false;
+    std::vector<NodeId> missing = quorum_.without_daemon(members);
+    if (!deadline_) {
+        deadline_ = now + kWaitForDaemons;
+        log_->info("waiting for other daemons: up to {} s for node IDs {}", kWaitForDaemons.count(),
+                   listed_ids(missing));
+    }
+    if (now < *deadline_) {
+        awaited_ = std::move(missing);
+        return true;
+    }
+    log_->warn("serving without other daemons: node IDs {} have not joined within {} s",
+               listed_ids(missing), kWaitForDaemons.count());
+    needed_ = Needed::Nobody;
+    return false;
+}
+
+void DaemonWait::on_view() {
+    has_serving_member_ = false;
+    awaited_.clear();
+}
+
+void DaemonWait::on_quorum_shown() {
+    needed_ = Needed::Nobody;
+    awaited_.clear();
+}
+
+void DaemonWait::on_shown_quorum_lost() { rearm(Needed::Majority); }
+
+void DaemonWait::on_corosync_lost() { rearm(Needed::All); }
+
+void DaemonWait::rearm(Needed needed) {
+    needed_ = std::max(needed_, needed);
+    deadline_.reset();
+    on_view();
+}
+
+}  // namespace cfsgate::replication
