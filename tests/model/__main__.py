@@ -4,7 +4,7 @@ import argparse
 import gc
 import sys
 
-from . import daemons, search
+from . import daemons, restarts, search
 from .checks import Violation
 from .probe import ComparedRules
 from .rules import Rules
@@ -38,12 +38,24 @@ def remove_clauses():
     return failures
 
 
-def run_searches(rules, searches):
+def weaken_the_wait():
+    failures = 0
+    for name, (may_serve, bounds) in restarts.WEAKER_WAITS.items():
+        try:
+            restarts.run(Rules(), bounds, may_serve)
+            print(f"with {name}: NOTHING GOES WRONG")
+            failures += 1
+        except Violation as violation:
+            print(f"with {name}: {violation}")
+    return failures
+
+
+def run_searches(rules, run, searches):
     gc.disable()  # a search frees nothing
     failures = 0
     for one in searches:
         try:
-            states, verdicts = search.run(rules, one)
+            states, verdicts = run(rules, one)
             print(f"{states:7} states: {one}", *(
                 f"{count:15} {verdict}" for verdict, count in sorted(verdicts.items())),
                 sep="\n", flush=True)
@@ -71,8 +83,11 @@ def main():
     if options.command == "stories":
         return daemons.play_stories(simulator) if simulator else play_stories(rules)
     if options.command == "clauses":
-        return daemons.remove_clauses(simulator) if simulator else remove_clauses()
-    return run_searches(rules, search.SEARCHES[options.size])
+        if simulator:
+            return daemons.remove_clauses(simulator)
+        return remove_clauses() + weaken_the_wait()
+    return sum(run_searches(rules, kind.run, kind.SEARCHES[options.size])
+               for kind in (restarts, search))
 
 
 if __name__ == "__main__":

@@ -79,9 +79,7 @@ def actions_of(search):
 def is_within_bounds(search, world, word, i):
     if word in CHANGES and world.changes > search.changes or word in FAULTS and world.faults:
         return False
-    if word in OF_THE_GROUP:
-        return i == min(world.nodes[i].group, default=None)
-    return word != "stop" or not any(node.down for node in world.nodes)
+    return word not in OF_THE_GROUP or i == min(world.nodes[i].group, default=None)
 
 
 @lru_cache(maxsize=None)
