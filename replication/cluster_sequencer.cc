@@ -123,6 +123,10 @@ public:
         applier_.sync(upto, node_.past_rotation(upto, std::move(done)));
     }
     void catch_up(SyncCompletion done) override { node_.catch_up(std::move(done)); }
+    void confirm(Version version, bool is_configuration, SyncCompletion done) override;
+    void observe_discards(const DiscardObserver& observer) override {
+        discard_observer_ = observer;
+    }
     bool request_unlock(std::string_view path, const Digest& checksum) override {
         node_.send_raw(UnlockRequest{std::string(path), checksum});
         return true;
@@ -206,6 +210,9 @@ private:
     CorosyncConfObserver conf_observer_;
     PurgeObserver purge_observer_;
     TransferObserver transfer_observer_;
+    DiscardObserver discard_observer_;
+    /// Every state transfer so far has kept the changes up to this version. The applier writes it.
+    std::atomic<Version> kept_{Version(UINT64_MAX)};
     std::atomic<bool> stopped_{false};
     std::atomic<bool> withholds_ha_locks_{false};
     std::atomic<std::uint64_t> submitted_{0};
@@ -261,7 +268,23 @@ TreeApplier::Listener Cluster::listener() {
                 if (purge_observer_) purge_observer_(path, from);
             },
             [this] { transfer_observer_.before(); },
-            [this] { transfer_observer_.after(); }};
+            [this] { transfer_observer_.after(); },
+            [this](Version kept) {
+                kept_ = std::min(kept_.load(), kept);
+                if (discard_observer_) discard_observer_(kept);
+            }};
+}
+
+void Cluster::confirm(Version version, bool is_configuration, SyncCompletion done) {
+    const auto if_kept = [this, version](SyncCompletion then) -> SyncCompletion {
+        return [this, version, then = std::move(then)](const Status& status) {
+            if (!status || version <= kept_.load()) return then(status);
+            then(fail(Errno::TimedOut, "the state sync has discarded it"));
+        };
+    };
+    // Another state transfer can come before the majority's answer.
+    if (is_configuration) done = node_.majority().keep_back(version, if_kept(std::move(done)));
+    node_.catch_up(if_kept(std::move(done)));
 }
 
 Applier::Callbacks Cluster::applier_callbacks() {

@@ -75,6 +75,10 @@ using OrderCompletion = std::function<void(Result<std::vector<NodeId>>)>;
 /// is held while submitting.
 using ChangeObserver = std::function<void(const std::vector<store::Change>&)>;
 
+/// Called on the applier's thread before a state transfer whose new tree may lack this node's changes
+/// after `kept`. It still sees the previous tree, and must not block.
+using DiscardObserver = std::function<void(Version kept)>;
+
 /// Threads: any.
 class Sequencer {
 public:
@@ -112,6 +116,15 @@ public:
     /// Answers when this node has applied everything that was ordered before the call, on any node.
     /// Errors: NoAccess without quorum, Busy, TimedOut. Local mode: at once.
     virtual void catch_up(SyncCompletion done) { std::move(done)({}); }
+    /// For a change that an earlier process applied here, and that gave the tree this version. Answers
+    /// when this node is in sync and no state transfer of this process has discarded the change. A
+    /// configuration change also waits for a majority, as its caller would have. After any error the
+    /// outcome is unknown. Local mode: at once.
+    virtual void confirm(Version /*version*/, bool /*is_configuration*/, SyncCompletion done) {
+        std::move(done)({});
+    }
+    /// Set once, before the node joins its cluster.
+    virtual void observe_discards(const DiscardObserver& /*observer*/) {}
     /// Asks the group to take away a lock whose time may be over, by its entry's checksum; there is
     /// no answer. False: nobody else is to be asked, the caller decides (local mode).
     virtual bool request_unlock(std::string_view /*path*/, const Digest& /*checksum*/) {

@@ -3,9 +3,12 @@
 
 #include <utility>
 
+#include "gateway/file_system/deadlines.h"
 #include "gateway/file_system/entries.h"
 #include "gateway/file_system/open_files.h"
 #include "gateway/file_system/origins.h"
+#include "store/model/path.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::gateway {
 
@@ -49,6 +52,32 @@ std::optional<Version> Continuation::last_change_of_this_node(FileId id) const {
     const auto inode = (*view)->inode(to_inode(id));
     if (!inode || inode->writer != cluster->self) return {};
     return inode->version;
+}
+
+bool Continuation::is_in_sync() const { return files_.sequencer_.shows_quorum(); }
+
+bool Continuation::is_configuration(FileId id, std::string_view name) const {
+    const auto view = files_.store_.read();
+    const auto path = view ? (*view)->path_of(to_inode(id)) : fail(Errno::NotFound);
+    if (!path) return true;
+    return classify_path(name.empty() ? *path : join_path(*path, name)) != PathClass::Runtime;
+}
+
+void Continuation::confirm(const EarlierChange& change, FileSystem::Done<void> done) const {
+    done = [log = files_.log_, version = change.version,
+            done = std::move(done)](const Status& confirmed) {
+        if (confirmed) return done({});
+        log->warn("cannot confirm an interrupted change: version {}: {}; returned EIO",
+                  version.value(), confirmed.error().detail);
+        done(fail(Errno::InputOutput, confirmed.error().detail));
+    };
+    if (change.is_discarded) return done(fail(Errno::TimedOut, "a state sync has discarded it"));
+    files_.sequencer_.confirm(change.version, change.is_configuration,
+                              files_.deadlines_->guard(std::move(done)));
+}
+
+void Continuation::observe_discards(const replication::DiscardObserver& observer) const {
+    files_.sequencer_.observe_discards(observer);
 }
 
 }  // namespace cfsgate::gateway

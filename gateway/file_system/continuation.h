@@ -4,10 +4,18 @@
 
 #include <memory>
 #include <optional>
+#include <string_view>
 
 #include "gateway/file_system/file_system.h"
 
 namespace cfsgate::gateway {
+
+/// A change that an earlier process applied here, and whose caller may still be waiting.
+struct EarlierChange {
+    Version version;  ///< that it gave the tree
+    bool is_configuration = true;
+    bool is_discarded = false;  ///< a state transfer is known to have removed it, or may have
+};
 
 /// Threads: any.
 class Continuation {
@@ -32,6 +40,16 @@ public:
     /// The version that the last change of an entry gave the tree, if this node has sent that change. Never in local
     /// mode.
     std::optional<Version> last_change_of_this_node(FileId id) const;
+    /// Whether the replica is current, so that the tree shows what other nodes have applied.
+    bool is_in_sync() const;
+    /// Whether a change to this entry, or to a name in it, changes the configuration. True if the
+    /// entry is gone.
+    bool is_configuration(FileId id, std::string_view name = {}) const;
+
+    /// Answers when the caller of the change may be told that it has succeeded. Errors: InputOutput.
+    void confirm(const EarlierChange& change, FileSystem::Done<void> done) const;
+    /// As Sequencer::observe_discards(), for a front end that has to tell its next process.
+    void observe_discards(const replication::DiscardObserver& observer) const;
 
 private:
     FileSystem& files_;

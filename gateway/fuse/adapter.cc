@@ -40,6 +40,7 @@ std::vector<HandlePtr> Handles::restore(const Make& make) {
         HandlePtr handle = make(slot);
         handle->number = slot.number;
         handle->slot = &slot;
+        handle->is_restored = true;
         restored.push_back(std::move(handle));
     });
     for (const HandlePtr& handle : restored) handles_.emplace(handle->number, handle);
@@ -82,6 +83,33 @@ void Handles::changed(const std::vector<store::Change>& changes) {
         if (handle->slot != nullptr && handle->file->is_displaced())
             handle->slot->flags |= HandleSlot::kDisplaced;
     }
+}
+
+void Handles::note_discard(const FileSystem& files, Version kept) {
+    std::vector<HandlePtr> writers;
+    {
+        const MutexLock lock(mutex_);
+        for (const auto& [number, handle] : handles_) {
+            if (handle->file->mode().write && !handle->file->is_virtual())
+                writers.push_back(handle);
+        }
+    }
+    std::erase_if(writers, [&](const HandlePtr& handle) {
+        const auto now = files.attributes(handle->file->id());
+        return now && now->version <= kept;
+    });
+    const MutexLock lock(mutex_);
+    for (const HandlePtr& handle : writers) {
+        // After the release, the slot may be another handle's.
+        if (handle->slot != nullptr && handle->slot->number == handle->number)
+            handle->slot->flags |= HandleSlot::kDiscarded;
+    }
+}
+
+bool Handles::take_discard(const Handle& handle) {
+    const MutexLock lock(mutex_);
+    if (handle.slot == nullptr || handle.slot->number != handle.number) return false;
+    return (handle.slot->flags.fetch_and(~HandleSlot::kDiscarded) & HandleSlot::kDiscarded) != 0;
 }
 
 void Handles::remove(std::uint64_t number) {

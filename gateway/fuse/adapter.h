@@ -38,6 +38,11 @@ public:
     std::vector<HandlePtr> open_on(KernelNode node) const CFSGATE_EXCLUDES(mutex_);
     /// Records for the next process which handles these changes have displaced.
     void changed(const std::vector<store::Change>& changes) CFSGATE_EXCLUDES(mutex_);
+    /// A state transfer is about to discard the changes after this version. Records for the next
+    /// process which handles may have written one.
+    void note_discard(const FileSystem& files, Version kept) CFSGATE_EXCLUDES(mutex_);
+    /// Whether that has happened to the handle since the last call.
+    bool take_discard(const Handle& handle) CFSGATE_EXCLUDES(mutex_);
     void remove(std::uint64_t number) CFSGATE_EXCLUDES(mutex_);
 
 private:

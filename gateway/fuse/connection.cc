@@ -176,8 +176,12 @@ bool Connection::begin(const fuse_in_header& header) {
         if (RequestSlot* const slot = find(number)) {
             own.slot = slot;
             own.since = Version(slot->since);
-            if (slot->version != 0)
-                own.before = {FileId(slot->file), Version(slot->version), slot->bytes};
+            if (const std::uint64_t version = slot->version; version != 0) {
+                const bool is_discarded = version == RequestSlot::kDiscarded;
+                own.before = {
+                    {FileId(slot->file), is_discarded ? own.since : Version(version), slot->bytes},
+                    is_discarded};
+            }
             slot->is_left = 0;
             if (slot->ends <= kEndsMax) return true;
             refuse(header.unique);
@@ -292,7 +296,8 @@ void Connection::take_left_requests(Version head) {
         if (slot.is_left == 0) ++slot.ends;
         if (slot.is_left == 0 || had_requests) ++slot.is_left;
         // The tree may grow before anybody asks again.
-        if (Version(slot.version) > head) slot.version = 0;
+        if (slot.version != RequestSlot::kDiscarded && Version(slot.version) > head)
+            slot.version = 0;
         if (slot.since == 0) slot.since = ended_at_.value();
     }
 }
@@ -319,6 +324,16 @@ void Connection::ask_again(const Logger& log) {
             "in-flight requests failed during handover: {} (this kernel cannot resend FUSE "
             "requests)",
             lost);
+    }
+}
+
+void Connection::note_discard(Version kept) const {
+    for (std::uint32_t i = 0; i < MountMemory::kRequests; ++i) {
+        RequestSlot& slot = memory_->requests()[i];
+        // Only the caller's thread sets a version. Others clear it when they answer the request.
+        std::uint64_t version = slot.version;
+        if (Version(version) > kept)
+            slot.version.compare_exchange_strong(version, RequestSlot::kDiscarded);
     }
 }
 

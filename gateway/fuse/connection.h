@@ -7,7 +7,8 @@
 //
 // Such a request may have made its change already. So each change notes in its transaction, before that is committed,
 // which version it gives the tree. If the tree has that version when the next process begins, the change was made, and
-// its request is only answered.
+// its request is only answered. In a cluster, a state transfer can discard the change before then. That is noted before
+// the transfer is committed, so the note survives another crash.
 #pragma once
 
 #include <sys/types.h>
@@ -38,7 +39,9 @@ public:
     /// The most data in one write request; receive() sizes its buffer for it.
     static constexpr unsigned kWriteBytesMax = limits::kFileBytesMax;
 
-    using Change = UncommittedChange;
+    struct Change : UncommittedChange {
+        bool is_discarded = false;
+    };
 
     /// Mounts on a directory. Errors: what the system says.
     static Result<std::unique_ptr<Connection>> mount(const std::string& mount_point);
@@ -78,6 +81,9 @@ public:
     std::size_t under_way() const;
     /// From now on nothing is answered: the next process does it.
     void fall_silent();
+
+    /// A state transfer is about to discard the changes after this version.
+    void note_discard(Version kept) const;
 
     /// For a change of the request that the calling thread took last.
     static BeforeCommit note_of_change();

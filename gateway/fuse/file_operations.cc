@@ -172,7 +172,7 @@ void do_create(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t,
     };
     // Without O_EXCL nobody asks who has made the file.
     if (mode.exclusive ? adapter.repeats.answer_new(order, FileId(parent), name, mode.open)
-                       : adapter.repeats.answer_applied(order, mode.open)) {
+                       : adapter.repeats.answer_applied(order, FileId(parent), name, mode.open)) {
         return;
     }
     adapter.files.create(std::move(order), FileId(parent), name, mode);
@@ -237,12 +237,16 @@ void do_write(fuse_req_t request, fuse_ino_t, const char* bytes, std::size_t siz
     data.reserve(size);
     const bool held = adapter.held.take_for_write(handle);
     const bool appends = (info->flags & O_APPEND) != 0;
-    if (const auto written = adapter.repeats.written(*handle->file, {bytes, size},
-                                                     static_cast<std::uint64_t>(offset), appends)) {
-        if (held) adapter.held.published(handle);
-        if (!*written) return reply->error(written->error().code);
-        if (reply->claim()) fuse_reply_write(request, std::min<std::size_t>(**written, size));
-        return;
+    if (Connection::request_name().is_sent_again) {
+        const auto repeated = [&adapter, reply, held, handle, size](Result<std::uint32_t> written) {
+            if (held) adapter.held.published(handle);
+            if (!written) return reply->error(written.error().code);
+            if (reply->claim())
+                fuse_reply_write(reply->request(), std::min<std::size_t>(*written, size));
+        };
+        if (adapter.repeats.answer_write(*handle->file, {bytes, size},
+                                         static_cast<std::uint64_t>(offset), appends, repeated))
+            return;
     }
     WriteMode mode;
     mode.before_commit = Connection::note_of_change();
@@ -278,8 +282,26 @@ void do_write(fuse_req_t request, fuse_ino_t, const char* bytes, std::size_t siz
                         });
 }
 
+/// The sequencer does not know what an earlier process has written through a restored handle. A flush
+/// fails if a state transfer has discarded that. One that was in flight also waits for its confirmation.
+FileSystem::Done<void> with_earlier_writes(MountAdapter& adapter, const HandlePtr& handle,
+                                           FileSystem::Done<void> done) {
+    return [&adapter, handle, is_sent_again = Connection::request_name().is_sent_again,
+            done = std::move(done)](const Status& flushed) {
+        const bool is_discarded = adapter.handles.take_discard(*handle);
+        if (!flushed || !handle->is_restored || !(is_discarded || is_sent_again))
+            return done(flushed);
+        const Continuation earlier(adapter.files);
+        const OpenFile& file = *handle->file;
+        earlier.confirm({file.opened_version(), earlier.is_configuration(file.id()), is_discarded},
+                        done);
+    };
+}
+
 void make_durable(MountAdapter& adapter, const HandlePtr& handle, FileSystem::Done<void> done,
                   SyncCall call = SyncCall::Fsync) {
+    if (handle->file->mode().write && !handle->file->is_virtual())
+        done = with_earlier_writes(adapter, handle, std::move(done));
     publish_held(adapter, handle, [&adapter, handle, done = std::move(done), call](Status status) {
         if (!status) return done(std::move(status));
         adapter.files.fsync(

@@ -44,6 +44,7 @@ struct Handle {
     KernelNode node;
     Caller opener;
     bool cached = false;       ///< what is read goes through the kernel's pages
+    bool is_restored = false;  ///< an earlier process has opened it
     std::uint64_t number = 0;  ///< by which the kernel names it
     HandleSlot* slot =
         nullptr;  ///< what the next process is told of it; none where there is no room

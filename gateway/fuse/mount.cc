@@ -61,6 +61,10 @@ public:
             adapter_.held.changed(changes);
             adapter_.cache.changed(changes);
         });
+        Continuation(adapter_.files).observe_discards([this](Version kept) {
+            to_kernel_->note_discard(kept);
+            adapter_.handles.note_discard(adapter_.files, kept);
+        });
         return {};
     }
 

@@ -52,6 +52,10 @@ struct MountName {
 
 /// A request that the kernel has handed out, until it is answered.
 struct RequestSlot {
+    /// In `version`: a state transfer may have discarded the change. Releases before 0.5.0 take it for
+    /// a change that was never committed.
+    static constexpr std::uint64_t kDiscarded = UINT64_MAX;
+
     std::atomic<std::uint64_t> number;   ///< the kernel's, the same when it comes again
     std::atomic<std::uint64_t> version;  ///< that its change gives the tree; 0: it has made none
     std::uint64_t file;                  ///< the entry that it has changed, or is about
@@ -79,7 +83,10 @@ struct HandleSlot {
         kFollowed = 16,
         // Releases before 0.4.0 ignore these.
         kDisplaced = 32,  ///< OpenFile::is_displaced()
-        kEarly = 64       ///< early_readers.h
+        kEarly = 64,      ///< early_readers.h
+        // Releases before 0.5.0 ignore this.
+        kDiscarded =
+            128  ///< since the last flush, a state transfer has discarded a write to the file
     };
 
     std::atomic<std::uint64_t> number;  ///< by which the kernel names it

@@ -137,10 +137,13 @@ void do_getattr(fuse_req_t request, fuse_ino_t ino, fuse_file_info* info) {
 
 void set_size(MountAdapter& adapter, const Caller& caller, const ReplyPtr& reply, KernelNode node,
               FileId id, const HandlePtr& handle, std::uint64_t size) {
-    if (const auto before = adapter.repeats.truncated(id, size)) {
-        if (!*before) return reply->error(before->error().code);
-        return answer_attributes(reply, node)(adapter.files.attributes(id));
-    }
+    const auto repeated = [&adapter, reply, node, id](const Status& truncated) {
+        if (!truncated) return reply->error(truncated.error().code);
+        answer_attributes(reply, node)(adapter.files.attributes(id));
+    };
+    if (Connection::request_name().is_sent_again &&
+        adapter.repeats.answer_truncation(id, size, repeated))
+        return;
     if (!handle && size == 0 && !to_virtual(id)) {
         const auto attributes = adapter.files.attributes(id);
         // Without quorum it is refused below.

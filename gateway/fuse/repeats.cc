@@ -13,6 +13,8 @@ namespace {
 constexpr const char* kUnknown =
     "the daemon exited during this change, which may have been applied";
 
+std::string name_of(FileId id) { return "inode " + std::to_string(id.value()); }
+
 }  // namespace
 
 bool Repeats::is_in_doubt() const {
@@ -20,6 +22,7 @@ bool Repeats::is_in_doubt() const {
 }
 
 void Repeats::begin() {
+    began_in_sync_ = from_before_.is_in_sync();
     memory_.end_gap(from_before_.version().value());
     if (!from_before_.is_shared()) return;
     for (std::uint32_t i = 0; i < MountMemory::kRequests; ++i) {
@@ -70,25 +73,37 @@ void Repeats::answer_with(const Order& order, FileId id,
     order.done(std::move(effect));
 }
 
-bool Repeats::give_up(const Order& order, const std::string& name) const {
+template <class T>
+bool Repeats::give_up(const FileSystem::Done<T>& done, const std::string& name) const {
     log_->warn("interrupted change to {}: {}{}; returned EIO", name, kUnknown,
-               files_.quorate() ? "" : ", and this node has no quorum");
-    order.done(fail(Errno::InputOutput, kUnknown));
+               began_in_sync_ ? "" : ", and this node has no quorum");
+    done(fail(Errno::InputOutput, kUnknown));
     return true;
 }
 
-bool Repeats::answer_applied(const Order& order, const std::optional<OpenMode>& open) const {
+bool Repeats::answer_confirmed(const Order& order, const std::function<bool()>& is_configuration,
+                               const std::optional<OpenMode>& open) const {
     const auto change = Connection::change_from_before();
     if (!change) return false;
-    answer_with(order, change->file, open);
+    from_before_.confirm({change->version, is_configuration(), change->is_discarded},
+                         [this, order, open, id = change->file](const Status& confirmed) {
+                             if (!confirmed) return order.done(tl::unexpected(confirmed.error()));
+                             answer_with(order, id, open);
+                         });
     return true;
+}
+
+bool Repeats::answer_applied(const Order& order, FileId parent, const std::string& name,
+                             const std::optional<OpenMode>& open) const {
+    return answer_confirmed(
+        order, [&] { return from_before_.is_configuration(parent, name); }, open);
 }
 
 bool Repeats::answer_new(const Order& order, FileId parent, const std::string& name,
                          const std::optional<OpenMode>& open) {
-    if (answer_applied(order, open)) return true;
+    if (answer_applied(order, parent, name, open)) return true;
     if (!is_in_doubt()) return false;
-    if (!files_.quorate()) return give_up(order, name);
+    if (!began_in_sync_) return give_up(order.done, name);
     const auto there = files_.lookup(order.caller, parent, name);
     if (!there || !claim_last_change(there->id)) return false;
     answer_with(order, there->id, open);
@@ -96,9 +111,9 @@ bool Repeats::answer_new(const Order& order, FileId parent, const std::string& n
 }
 
 bool Repeats::answer_removal(const Order& order, FileId parent, const std::string& name) {
-    if (answer_applied(order)) return true;
+    if (answer_applied(order, parent, name, {})) return true;
     if (!is_in_doubt()) return false;
-    if (!files_.quorate()) return give_up(order, name);
+    if (!began_in_sync_) return give_up(order.done, name);
     const auto there = files_.lookup(order.caller, parent, name);
     // An entry's number is the version that made it: this one took the name after the removal.
     const bool is_gone = !there || changed_meanwhile(Version(there->id.value()));
@@ -109,45 +124,60 @@ bool Repeats::answer_removal(const Order& order, FileId parent, const std::strin
 
 bool Repeats::answer_rename(const Order& order, FileId parent, const std::string& name,
                             FileId new_parent, const std::string& new_name) {
-    if (answer_applied(order)) return true;
+    const auto is_configuration = [&] {
+        return from_before_.is_configuration(parent, name) ||
+               from_before_.is_configuration(new_parent, new_name);
+    };
+    if (answer_confirmed(order, is_configuration)) return true;
     if (!is_in_doubt()) return false;
-    if (!files_.quorate()) return give_up(order, name);
+    if (!began_in_sync_) return give_up(order.done, name);
     const auto from = files_.lookup(order.caller, parent, name);
     if (from && !changed_meanwhile(Version(from->id.value()))) return false;
     const auto to = files_.lookup(order.caller, new_parent, new_name);
-    if (!to || !claim_last_change(to->id)) return give_up(order, name);
+    if (!to || !claim_last_change(to->id)) return give_up(order.done, name);
     answer_with(order, to->id, {});
     return true;
 }
 
-std::optional<Result<std::uint32_t>> Repeats::written(const OpenFile& file, std::string_view data,
-                                                      std::uint64_t offset, bool append) {
-    if (const auto change = Connection::change_from_before()) return change->bytes;
-    if (!is_in_doubt()) return {};
+bool Repeats::answer_write(const OpenFile& file, std::string_view data, std::uint64_t offset,
+                           bool append, const FileSystem::Done<std::uint32_t>& done) {
+    if (const auto change = Connection::change_from_before()) {
+        from_before_.confirm(
+            {change->version, from_before_.is_configuration(file.id()), change->is_discarded},
+            [done, bytes = change->bytes](const Status& confirmed) {
+                confirmed ? done(bytes) : done(tl::unexpected(confirmed.error()));
+            });
+        return true;
+    }
+    if (!is_in_doubt() || file.is_virtual()) return false;
+    if (!began_in_sync_) return give_up(done, name_of(file.id()));
     const auto found = changed_.find(file.id());
-    if (found == changed_.end()) return {};
+    if (found == changed_.end()) return false;
     const auto& [by_this_node, content] = found->second;
     if (append) offset = content.size() - std::min(content.size(), data.size());
     const bool is_there =
         offset <= content.size() && content.compare(offset, data.size(), data) == 0;
-    if (by_this_node && is_there && claim(std::to_string(by_this_node->value()))) {
-        return static_cast<std::uint32_t>(data.size());
-    }
-    log_->warn("interrupted change to inode {}: {}; returned EIO", file.id().value(), kUnknown);
-    return fail(Errno::InputOutput, kUnknown);
+    if (!by_this_node || !is_there || !claim(std::to_string(by_this_node->value())))
+        return give_up(done, name_of(file.id()));
+    done(static_cast<std::uint32_t>(data.size()));
+    return true;
 }
 
-std::optional<Status> Repeats::truncated(FileId id, std::uint64_t size) {
-    if (Connection::change_from_before()) return Status();
-    if (!is_in_doubt()) return {};
-    const auto found = changed_.find(id);
-    if (found == changed_.end()) return {};
-    const auto& [by_this_node, content] = found->second;
-    if (by_this_node && content.size() == size && claim(std::to_string(by_this_node->value()))) {
-        return Status();
+bool Repeats::answer_truncation(FileId id, std::uint64_t size, const FileSystem::Done<void>& done) {
+    if (const auto change = Connection::change_from_before()) {
+        from_before_.confirm(
+            {change->version, from_before_.is_configuration(id), change->is_discarded}, done);
+        return true;
     }
-    log_->warn("interrupted change to inode {}: {}; returned EIO", id.value(), kUnknown);
-    return fail(Errno::InputOutput, kUnknown);
+    if (!is_in_doubt() || to_virtual(id)) return false;
+    if (!began_in_sync_) return give_up(done, name_of(id));
+    const auto found = changed_.find(id);
+    if (found == changed_.end()) return false;
+    const auto& [by_this_node, content] = found->second;
+    if (!by_this_node || content.size() != size || !claim(std::to_string(by_this_node->value())))
+        return give_up(done, name_of(id));
+    done({});
+    return true;
 }
 
 }  // namespace cfsgate::gateway::fuse

@@ -63,8 +63,9 @@ struct DeferredCall {
     /// Whether a repeat must get the first answer.
     bool remembered = true;
     std::function<void(const RequestKey& key, Answered answered)> run;
-    /// The whole reply that says "try again later".
-    std::function<std::string()> later;
+    /// The whole reply with an error, such as "try again later". Only the NFS program has one.
+    using Failure = std::function<std::string(nfsstat3)>;
+    Failure failure;
 };
 
 struct BadArguments {};

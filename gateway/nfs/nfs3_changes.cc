@@ -33,7 +33,7 @@ nfsstat3 status_of(Errno code) {
 DeferredCall to_deferred(const ExportAdapterPtr& adapter, const Request& request, Parts parts) {
     DeferredCall deferred;
     deferred.harmless_to_repeat = parts.harmless_to_repeat;
-    deferred.later = [failure = parts.failure] { return failure(NFS3ERR_JUKEBOX); };
+    deferred.failure = parts.failure;
     // Holds on to the adapter and to the caller's groups until it is answered.
     deferred.run = [adapter, as = request.as, parts = std::move(parts)](const RequestKey& key,
                                                                         Answered answered) {
@@ -410,7 +410,7 @@ Answer nfs3_commit(const ExportAdapterPtr& adapter, const Request& request) {
     DeferredCall deferred;
     deferred.harmless_to_repeat = true;
     deferred.remembered = false;
-    deferred.later = [reply] { return reply(NFS3ERR_JUKEBOX); };
+    deferred.failure = reply;
     deferred.run = [adapter, reply](const RequestKey&, Answered answered) {
         adapter->files.sync_all([reply, answered = std::move(answered)](Status synced) {
             const nfsstat3 status = synced ? NFS3_OK : to_nfsstat3(synced.error().code);

@@ -36,7 +36,7 @@ ReplyCache::Begun ReplyCache::begin(const RequestKey& key, Time now) {
     const auto [entry, is_new] = entries_.try_emplace(key);
     if (is_new) return {Found::New, nullptr};
     if (!entry->second.done) return {Found::InProgress, nullptr};
-    return {Found::Done, &entry->second.reply};
+    return {Found::Done, &entry->second.reply, entry->second.unconfirmed};
 }
 
 void ReplyCache::forget(const RequestKey& key) {
@@ -44,10 +44,12 @@ void ReplyCache::forget(const RequestKey& key) {
     if (entry != entries_.end() && !entry->second.done) entries_.erase(entry);
 }
 
-void ReplyCache::finish(const RequestKey& key, std::string reply, Time now) {
+void ReplyCache::finish(const RequestKey& key, std::string reply, Time now,
+                        std::optional<EarlierChange> unconfirmed) {
     Entry& entry = entries_[key];
     entry.done = true;
     entry.reply = std::move(reply);
+    entry.unconfirmed = unconfirmed;
     entry.serial = ++serials_;
     done_.push_back({key, entry.serial, now});
     drop_old(now);

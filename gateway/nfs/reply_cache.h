@@ -11,6 +11,7 @@
 #include <string_view>
 #include <unordered_map>
 
+#include "gateway/file_system/continuation.h"
 #include "gateway/file_system/file_id.h"
 #include "store/base/result.h"
 
@@ -43,12 +44,15 @@ public:
     struct Begun {
         Found found = Found::New;
         const std::string* reply = nullptr;  ///< borrowed until the next call
+        /// The reply is an earlier process's, and holds only if this change can be confirmed.
+        std::optional<EarlierChange> unconfirmed = {};
     };
     Begun begin(const RequestKey& key, Time now);
     /// A request that was begun and is not executed after all.
     void forget(const RequestKey& key);
-    /// The reply of a request that is in progress, or of one from before a restart.
-    void finish(const RequestKey& key, std::string reply, Time now);
+    /// The reply of a request that is in progress, or with `unconfirmed`, of one from before a restart.
+    void finish(const RequestKey& key, std::string reply, Time now,
+                std::optional<EarlierChange> unconfirmed = {});
 
     std::size_t size() const { return entries_.size(); }
 
@@ -58,6 +62,7 @@ private:
     struct Entry {
         bool done = false;
         std::string reply;
+        std::optional<EarlierChange> unconfirmed;
         std::uint64_t serial = 0;
     };
     struct Done {

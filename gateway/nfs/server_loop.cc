@@ -145,6 +145,7 @@ void Server::Loop::restore_replies() {
         return;
     }
     const SteadyTime steady = std::chrono::steady_clock::now();
+    const bool is_shared = Continuation(files_).is_shared();
     std::size_t damaged = 0;
     for (const auto& note : *notes) {
         auto decoded = decode_reply_note(note.bytes);
@@ -157,8 +158,11 @@ void Server::Loop::restore_replies() {
         } else if (decoded->file != FileId()) {
             adapter_->creates.take_fresh(decoded->file);
         }
+        // In a cluster, the reply was stored before a majority had the change.
+        std::optional<EarlierChange> unconfirmed;
+        if (is_shared) unconfirmed = {note.version, note.is_configuration, note.is_contradicted};
         replies_.finish(decoded->key, std::move(decoded->reply),
-                        steady - seconds(now - std::min(now, note.time)));
+                        steady - seconds(now - std::min(now, note.time)), unconfirmed);
     }
     if (damaged > 0) log_->warn("ignoring {} invalid NFS reply cache records", damaged);
 }
@@ -226,7 +230,7 @@ void Server::Loop::answer_late() {
         }
         pending.answered = true;
         counters.late.fetch_add(1, std::memory_order_relaxed);
-        std::string later = pending.later();
+        std::string later = pending.later(NFS3ERR_JUKEBOX);
         if (!pending.key.empty()) pending.replies->finish(pending.key, later, now_);
         if (Stream* stream = find(pending.connection)) {
             reply(connection(*stream), {std::move(later), {}, NFS3ERR_JUKEBOX}, pending.name);

@@ -41,8 +41,8 @@ private:
         SteadyTime since;
         std::size_t bytes = 0;
         CallName name;
-        std::function<std::string()> later;  ///< empty: there is no answer but the outcome
-        bool answered = false;               ///< "try again later"
+        DeferredCall::Failure later;  ///< empty: there is no answer but the outcome
+        bool answered = false;        ///< "try again later"
     };
 
     Status listen_everywhere();

@@ -64,6 +64,19 @@ private:
     std::atomic<bool> given_{false};
 };
 
+/// Answers a repeat with the reply that an earlier process has stored, unless the change may be lost.
+auto replay_if_confirmed(FileSystem& files, EarlierChange change, std::string stored,
+                         DeferredCall::Failure failure) {
+    return [&files, change, stored = std::move(stored), failure = std::move(failure)](
+               const RequestKey&, Answered answered) {
+        Continuation(files).confirm(
+            change, [stored, failure, answered = std::move(answered)](const Status& confirmed) {
+                if (confirmed) return answered({stored, {}, NFS3_OK});
+                answered({failure(NFS3ERR_IO), {}, NFS3ERR_IO});
+            });
+    };
+}
+
 }  // namespace
 
 std::string Server::Loop::CallName::text() const {
@@ -221,7 +234,11 @@ void Server::Loop::defer(Connection& connection, const RpcCall& call,
         }
         if (begun.found == ReplyCache::Found::Done) {
             counters.repeats_replayed.fetch_add(1, std::memory_order_relaxed);
-            return append_record(connection.out, {*begun.reply, {}, 0});
+            if (!begun.unconfirmed) return append_record(connection.out, {*begun.reply, {}, 0});
+            deferred.run =
+                replay_if_confirmed(files_, *begun.unconfirmed, *begun.reply, deferred.failure);
+            // The cache keeps the stored reply, so each further repeat is confirmed too.
+            key.clear();
         }
     }
     if (pending_.size() >= options_.limits.all_calls_in_work ||
@@ -229,9 +246,9 @@ void Server::Loop::defer(Connection& connection, const RpcCall& call,
         // The outcome of so many is not known that nothing more is begun. That is known of this
         // one, so trying again does no harm, whatever it is.
         replies.forget(key);
-        if (!deferred.later) return;
+        if (!deferred.failure) return;
         counters.late.fetch_add(1, std::memory_order_relaxed);
-        return reply(connection, {deferred.later(), {}, NFS3ERR_JUKEBOX},
+        return reply(connection, {deferred.failure(NFS3ERR_JUKEBOX), {}, NFS3ERR_JUKEBOX},
                      {call.program, call.procedure});
     }
     const std::uint64_t ticket = next_ticket_++;
@@ -242,7 +259,7 @@ void Server::Loop::defer(Connection& connection, const RpcCall& call,
     pending.since = now_;
     pending.bytes = call.arguments.size();
     pending.name = {call.program, call.procedure};
-    if (deferred.harmless_to_repeat) pending.later = std::move(deferred.later);
+    if (deferred.harmless_to_repeat) pending.later = std::move(deferred.failure);
     ++connection.calls_in_work;
     connection.work_bytes += pending.bytes;
     pending_bytes_ += pending.bytes;

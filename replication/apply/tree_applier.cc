@@ -233,6 +233,7 @@ Result<Committed> TreeApplier::commit(Commit effect) {
     takeover.index = std::move(effect.leader_index);
     takeover.from = describe(effect.leader);
     takeover.common = effect.common;
+    if (listener_.before_discard && effect.kept) listener_.before_discard(*effect.kept);
     if (listener_.before_transfer) listener_.before_transfer();
     auto taken = store_.take_over(takeover);
     if (listener_.after_transfer) listener_.after_transfer();

@@ -57,6 +57,7 @@ public:
         /// Around a state transfer, whether or not it succeeds. The first still sees the previous tree.
         std::function<void()> before_transfer = {};
         std::function<void()> after_transfer = {};
+        DiscardObserver before_discard = {};
     };
     TreeApplier(store::Store& store, Listener listener, Logger log);
     virtual ~TreeApplier() = default;

@@ -191,6 +191,8 @@ struct Commit {
     std::vector<Entry> updates;
     std::optional<BeginEpoch> begin = {};  ///< with Conduct::Ranked
     Version common = {};                   ///< as in store::Takeover; set by the lineage
+    /// If the leader's tree may lack own changes, the last version before them; set by the lineage.
+    std::optional<Version> kept = {};
 };
 /// Members' states in the values group, own one included.
 struct MergeStates {

@@ -280,6 +280,11 @@ Result<bool> LineageKeeper::before_takeover(Commit& commit) {
     if (!begin.start.is_mixed &&
         !has_own_saves(record_.lineage, begin.start.inherited.value_or(Lineage())))
         commit.common = finding.kept;
+    // Older members send no lineage, so only a fork shows that their state lacks a change.
+    const bool has_all = commit.own_index == commit.leader_index ||
+                         (begin.start.is_mixed && finding.paths.empty()) ||
+                         finding.kept >= CFSGATE_TRY(store_.read())->head().version;
+    if (!has_all) commit.kept = finding.kept;
     if (!finding.paths.empty()) {
         const Fork fork{id, options_.clock(), commit.leader.node, std::move(finding.paths)};
         pending_fork_ = fork;

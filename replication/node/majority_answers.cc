@@ -40,6 +40,17 @@ SyncCompletion MajorityAnswers::keep_back(Sequence own, Sequence upto, SyncCompl
     };
 }
 
+SyncCompletion MajorityAnswers::keep_back(Version version, SyncCompletion done) {
+    if (!is_enabled()) return done;
+    return [this, version, done = std::move(done)](Status status) {
+        if (!status) return done(std::move(status));
+        ports_.post([this, version, done] {
+            gate_.wait(version, done, ports_.now());
+            advance();
+        });
+    };
+}
+
 void MajorityAnswers::expect(const EpochStart& start) {
     gate_.expect(start);
     if (start.is_mixed && !start.is_legacy) {

@@ -23,6 +23,8 @@ public:
     Completion keep_back(const Submission& submission, Completion done);
     /// The same for a flush up to `upto`. It fails if the change with record `own` was lost. Threads: any.
     SyncCompletion keep_back(Sequence own, Sequence upto, SyncCompletion done);
+    /// The same for a configuration change of an earlier process. Threads: any.
+    SyncCompletion keep_back(Version version, SyncCompletion done);
 
     void expect(const EpochStart& start);
     MajorityGate& gate() { return gate_; }

@@ -43,7 +43,11 @@ void MajorityGate::wait(Sequence own, Sequence upto, Answer answer, SteadyTime n
     if (lost_.contains(own)) return answer(unconfirmed_change(kReplacedState));
     const auto later = unconfirmed_.upper_bound(upto);
     if (later == unconfirmed_.begin()) return answer({});
-    waiters_.push_back({std::prev(later)->second, now, now + kWaitForAll, std::move(answer)});
+    wait(std::prev(later)->second, std::move(answer), now);
+}
+
+void MajorityGate::wait(Version version, Answer answer, SteadyTime now) {
+    waiters_.push_back({version, now, now + kWaitForAll, std::move(answer)});
 }
 
 void MajorityGate::expect(const EpochStart& start) {

@@ -34,6 +34,8 @@ public:
     /// The journal is flushed up to `upto`. Answers when the changes up to there are confirmed, or at
     /// once if the caller's change, with record `own`, has been lost.
     void wait(Sequence own, Sequence upto, Answer answer, SteadyTime now);
+    /// Answers when the changes up to this version, which are flushed here, are confirmed.
+    void wait(Version version, Answer answer, SteadyTime now);
 
     /// The applier has been told to begin this epoch.
     void expect(const EpochStart& start);

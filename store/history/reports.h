@@ -77,6 +77,10 @@ struct JournalStatus {
 struct Note {
     std::uint32_t time = 0;  ///< of the change
     std::string bytes;
+    Sequence sequence;
+    Version version;  ///< that the change gave the tree
+    bool is_configuration = false;
+    bool is_contradicted = false;  ///< a later state transfer may have discarded the change
 };
 
 }  // namespace cfsgate::store

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a state sync does to the writers and the guests of the node that receives it."""
-import concurrent.futures
 import errno
 import os
 import sys
@@ -11,8 +10,10 @@ import pytest
 import cfs
 import cluster
 import nfs_rpc
+from harness.clusters import connect_over_nfs
 from harness.forks import (await_forks, await_group, cfsgate, cluster_status, content,
                            force_quorum, hand_over, reinstall, restart_daemon, save)
+from harness.stand_ins import start_container
 
 pytestmark = [pytest.mark.ci, pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster"),
               pytest.mark.seconds(300)]
@@ -35,16 +36,6 @@ while True:
             status = {"running": not os.path.exists(base + ".halted")}
             result = status if b"query-status" in request else {}
             peer.send(json.dumps({"return": result}).encode() + b"\\r\\n")
-"""
-# Its connection is never accepted, and so has no owner.
-FAKE_MONITOR = """
-import os, signal, socket, sys
-os.setuid(int(sys.argv[2]))
-name = f"\\0/var/lib/lxc/{sys.argv[1]}/command"
-server = socket.create_server(name, family=socket.AF_UNIX)
-client = socket.socket(socket.AF_UNIX)
-client.connect(name)
-signal.pause()
 """
 
 
@@ -71,15 +62,6 @@ def isolate_n3(ring):
     ring.partition([1, 2], [3])
     ring.wait_ring([3], quorate=False)
     await_group(ring[1], ring[2])
-
-
-def connect_over_nfs(node):
-    def connect():
-        with open(f"/proc/{node.init.pid}/ns/net", "rb") as network:
-            assert cfs.libc.setns(network.fileno(), 0) == 0
-        return nfs_rpc.as_root(2049)
-    with concurrent.futures.ThreadPoolExecutor(1) as thread:
-        return thread.submit(connect).result()
 
 
 # --- Writers ---
@@ -220,13 +202,6 @@ def start_vm(node, vmid, uid=0):
     vm = node.spawn(sys.executable, "-c", FAKE_QEMU, "-pidfile", "/var" + pid_file, str(uid))
     cfs.wait_for(lambda: node.exec("test", "-s", pid_file).returncode == 0, "it runs", 30, 0.05)
     return vm
-
-
-def start_container(node, vmid, uid=0):
-    monitor = node.spawn(sys.executable, "-c", FAKE_MONITOR, str(vmid), str(uid))
-    cfs.wait_for(lambda: f"/lxc/{vmid}/" in node.exec("cat", "/proc/net/unix").stdout, "it runs",
-                 30, 0.05)
-    return monitor
 
 
 def move(node, vmid, source, target, directory="qemu-server"):

@@ -24,6 +24,11 @@ def mounts():
     return None if os.path.exists("/dev/fuse") else "/dev/fuse"
 
 
+def fuse_resend():
+    version = tuple(map(int, os.uname().release.split(".")[:2]))
+    return None if version >= (6, 9) else "Linux 6.9 or later, which resends FUSE requests"
+
+
 def real_time():
     trial = subprocess.run(["chrt", "--rr", "1", "true"], capture_output=True, check=False)
     return None if trial.returncode == 0 else "the permission to use real-time scheduling"

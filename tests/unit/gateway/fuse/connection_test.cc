@@ -77,7 +77,7 @@ TEST_F(ConnectionTest, AChangeThatTheTreeHasIsKnownWhenItsRequestComesAgain) {
         EXPECT_GT(first->receive(buffer), 0);
         const auto change = Connection::change_from_before();
         ASSERT_EQ(change.has_value(), head == 5);
-        EXPECT_EQ(change.value_or(UncommittedChange()).file, FileId(head == 5 ? 7 : 0));
+        EXPECT_EQ(change.value_or(Connection::Change()).file, FileId(head == 5 ? 7 : 0));
         EXPECT_EQ(Connection::request_name().since, Version(head));
         answer(*first, kRequestNumber | kSentAgainBit);
         EXPECT_EQ(answered().unique, kRequestNumber | kSentAgainBit);
@@ -97,6 +97,23 @@ TEST_F(ConnectionTest, ItIsStillKnownAfterOneMoreEnd) {
         EXPECT_GT(first->receive(buffer), 0);
         EXPECT_TRUE(Connection::change_from_before());
         EXPECT_EQ(Connection::request_name().since, Version(5));
+    }
+}
+
+TEST_F(ConnectionTest, ADiscardedChangeStaysDiscardedForEveryLaterProcess) {
+    for (const std::uint64_t kept : {4U, 5U}) {
+        send(kRequestNumber);
+        EXPECT_GT(first->receive(buffer), 0);
+        Connection::note_of_change()({.file = FileId(7), .version = Version(5), .bytes = 3});
+        first = replace(Version(5));
+        first->note_discard(Version(kept));
+        first = replace(Version(9));
+        send(kRequestNumber | kSentAgainBit);
+        EXPECT_GT(first->receive(buffer), 0);
+        EXPECT_EQ(Connection::change_from_before().value().is_discarded, kept == 4);
+        answer(*first, kRequestNumber | kSentAgainBit);
+        answered();
+        first->memory().end_gap(9);
     }
 }
 

@@ -135,6 +135,36 @@ protected:
     std::unique_ptr<Store> leader;
 };
 
+/// The NFS server replays the reply in a note only if the change is still part of the tree's history.
+TEST_F(TakeOverTest, ATreeThatLacksAChangeContradictsItsNote) {
+    const Entries common{file(2, 0, "a", ""), file(3, 0, "b", "")};
+    store = make(directory, 100, common);
+    leader = make(other, 100, common);
+    const auto apply_with_note = [this](const Operation& operation) {
+        const auto batch = take(store->begin());
+        const auto note = [](const ReadView&, const Applied&) { return "reply"; };
+        ASSERT_TRUE(batch->apply(operation, {NodeId(1), directory.now}, note).ok);
+        take(batch->commit());
+    };
+    const auto contradicted = [this] {
+        std::vector<bool> marks;
+        for (const Note& note : take(store->past().notes(0, 10)))
+            marks.push_back(note.is_contradicted);
+        return marks;
+    };
+    apply_with_note(Rename{"a", "kept"});
+    apply_alone(*leader, Rename{"a", "kept"});
+    apply_alone(*leader, WriteFile{"kept", "newer", 0, false});
+    take_over();
+    EXPECT_EQ(contradicted(), std::vector{false});
+
+    apply_with_note(CreateFile{"lost"});
+    for (const char* text : {"1", "2"}) apply_alone(*leader, WriteFile{"kept", text, 0, false});
+    take_over();
+    apply_with_note(CreateFile{"after"});
+    EXPECT_EQ(contradicted(), (std::vector{false, true, false}));
+}
+
 // --- Every kind of difference ---
 
 TEST_F(TakeOverTest, AFreshStoreTakesAWholeTree) {
