@@ -38,6 +38,7 @@ class Operation(typing.NamedTuple):
     end: float
     longest: float  # the duration of the slowest call
     retransmitted: bool = False
+    last_error: str = ""  # the call that failed last
 
     @property
     def has_failed(self):
@@ -68,14 +69,18 @@ class Interface:
     """Records how its calls went since the last reset."""
     longest = 0
     retransmitted = False
+    last_error = ""
 
     def reset(self):
-        self.longest, self.retransmitted = 0, False
+        self.longest, self.retransmitted, self.last_error = 0, False, ""
 
     def _call(self, function, *arguments):
         begin = time.monotonic()
         try:
             return function(*arguments)
+        except OSError:
+            self.last_error = f"{function.__name__} {arguments[0]}"
+            raise
         finally:
             self.longest = max(self.longest, time.monotonic() - begin)
 
@@ -122,8 +127,10 @@ class Fuse(Interface):
             return os.fstat(file).st_ino
         try:
             inode = self._with_file(lock, os.O_RDONLY, renewed, (0, int(time.time())))
-        except (PermissionError, FileNotFoundError):
-            return False
+        except OSError as error:
+            if error.errno not in (errno.EACCES, errno.ENOENT, errno.ESTALE):
+                raise
+            return False  # another node holds the lock, or has released it meanwhile
         return inode in self._call(listed)
 
 
@@ -219,7 +226,8 @@ class Worker:
 
     def _report(self, kind, token, result, begin):
         operation = Operation(self.node, self.interface, self.process, kind, token, result, begin,
-                              time.monotonic(), self.files.longest, self.files.retransmitted)
+                              time.monotonic(), self.files.longest, self.files.retransmitted,
+                              self.files.last_error)
         os.write(1, json.dumps(operation).encode() + b"\n")
 
     def repeat(self, stop):

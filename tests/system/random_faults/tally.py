@@ -7,7 +7,9 @@ import textwrap
 from random_faults import checks
 from random_faults.client import OK
 from random_faults.excuses import Excuse
-from random_faults.expected import Manner
+from random_faults.expected import Manner, after_late_daemon
+
+LATE = "restarts of all in which a daemon was away for over 10 s"
 
 
 class Tally(collections.Counter):
@@ -31,6 +33,7 @@ class Tally(collections.Counter):
                 self["failed FUSE calls"] += 1
                 self[manners.get(one.node)] += 1
         if expected.restarts_all:
+            self[LATE] += bool(after_late_daemon(expected.absences))
             self.longest_absence = max(self.longest_absence,
                                        *(one.end - one.begin for one in expected.absences))
 
@@ -43,7 +46,8 @@ class Tally(collections.Counter):
         return problems
 
     def _lines(self):
-        totals = ("faults", "broken promises", "forks", "lost increments", "failed FUSE calls")
+        totals = ("faults", LATE, "broken promises", "forks", "lost increments",
+                  "failed FUSE calls")
         yield from (f"{self[name]:7}  {name}" for name in totals)
         yield from (f"{self[manner]:7}    on a node with a {manner.value}" for manner in Manner)
         yield f"{self[None]:7}    in other faults"
