@@ -51,6 +51,8 @@ void KernelCache::start(fuse_session* session) {
     ::pthread_setname_np(thread_.native_handle(), "fuse-notify");
 }
 
+void KernelCache::resume() { resuming_until_ = now_() + kLately; }
+
 KernelCache::Node& KernelCache::restore_node(Shard& at, KernelNode number) {
     const auto [known, is_new] = at.nodes.try_emplace(number);
     if (is_new && (number.value() & kFurtherNode) != 0) {
@@ -231,6 +233,7 @@ bool KernelCache::refuses_open(KernelNode node, pid_t thread) {
         if (!known.left_at || known.named_until <= *known.left_at) return false;
         const bool can_follow = known.slot != nullptr;
         if ((!known.removed || can_follow) && now_() >= known.named_until) return false;
+        if (can_follow && now_() < resuming_until_) return false;
         if (can_follow && thread != 0 && !add_thread(known.refused, thread)) return false;
     }
     refused();

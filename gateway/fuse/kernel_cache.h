@@ -20,6 +20,9 @@
 // Files that keep their names keep their nodes, because the kernel takes away what is mounted on a name whose
 // node changes. For the same reason KernelCache never tells the kernel to forget a name.
 //
+// A new process does not know which opens its predecessor has refused, nor which files got their names lately.
+// For the same few seconds it therefore refuses no open that can follow the path instead.
+//
 // A bind mount of a file comes back with the same node instead, so each thread is refused only once for a node
 // (bound_files.h). The node keeps standing for its old path: a file with a new name gets another node.
 //
@@ -108,6 +111,8 @@ public:
     /// Borrows it, and restores the nodes in it. Before the first request.
     void keep_names_in(NodeNames& names);
     void start(fuse_session* session);
+    /// Requests that an earlier process has left are about to be answered.
+    void resume();
     /// A file that the kernel has open since before this process. What it remembers of it may be old.
     void restore(KernelNode node, bool writer, bool cached);
     /// Bounded, provided that the mount still answers or is cut.
@@ -223,6 +228,7 @@ private:
     fuse_session* session_ = nullptr;
     NodeNames* names_ = nullptr;
     std::atomic<Clock::rep> contested_until_{0};  ///< some seconds after the last refusal
+    Time resuming_until_;                         ///< constant once requests come
     Mutex mutex_;
     CondVar wanted_;
     std::deque<KernelNode> queue_ CFSGATE_GUARDED_BY(mutex_);

@@ -70,6 +70,7 @@ public:
 
     int serve() override {
         adapter_.repeats.begin();
+        if (to_kernel_->is_taken_over()) adapter_.cache.resume();
         to_kernel_->memory().name().successor = 0;
         to_kernel_->memory().name().served_by = ::getpid();
         to_kernel_->memory().name().unserved_since = 0;

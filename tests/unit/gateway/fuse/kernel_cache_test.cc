@@ -69,6 +69,26 @@ TEST_F(KernelCacheTest, TheSecondOpenSucceedsWhateverHappensToTheName) {
     }
 }
 
+/// The previous process may have refused the first try, and the kernel makes no third.
+TEST_F(KernelCacheTest, AnOpenJustAfterAHandoverFollowsThePathInsteadOfBeingRefused) {
+    const auto memory = MountMemory::create().value();
+    NodeNames names(*memory);
+    cache.keep_names_in(names);
+    cache.resume();
+    const auto look_up_and_replace = [this](std::uint64_t id) {
+        const Naming naming{NodeName::of(kRootId, "shared"), 7};
+        const KernelNode node = cache.introduce(attributes(id, version), naming).node;
+        change(Kind::Removed, id);
+        return node;
+    };
+    const KernelNode early = look_up_and_replace(10);
+    EXPECT_FALSE(cache.refuses_open(early, 7));
+    EXPECT_FALSE(cache.departure(early, 7).value().was_looked_up);
+
+    pass(milliseconds(5000));
+    EXPECT_TRUE(cache.refuses_open(look_up_and_replace(11), 7));
+}
+
 TEST_F(KernelCacheTest, AFileThatIsKnownByAnOldNameGetsANodeForTheNewOne) {
     const KernelNode old_one = look_up(10).node;
     change(Kind::Moved, 10);
