@@ -11,6 +11,7 @@
 #include "gateway/file_system/open_files.h"
 #include "gateway/file_system/submissions.h"
 #include "store/model/limits.h"
+#include "store/model/path.h"
 
 namespace cfsgate::gateway {
 namespace {
@@ -71,6 +72,9 @@ Result<ChangeEffect> RemovedFiles::change(const Caller& caller, FileId id,
     const InodeNumber inode = to_inode(id);
     const auto removed = files_.open_files_->removal(inode);
     if (!removed || removed->is_displaced) return fail(Errno::StaleHandle);
+    // Setting a lock's time renews it, so a success would tell the caller that it holds the lock.
+    if (removed->attributes.kind == FileKind::Directory && is_lock_path(removed->path))
+        return fail(Errno::StaleHandle);
     CFSGATE_TRY(files_.entries_->may_see(caller, *removed));
     CFSGATE_TRY(files_.access_->may_change(caller));
     if (wanted.mtime && (*wanted.mtime < 0 || *wanted.mtime > std::int64_t{UINT32_MAX})) {

@@ -117,7 +117,7 @@ class Fuse(Interface):
         self._call(os.utime, f"{MOUNT}/{lock}", (0, int(time.time())))
 
     def is_own(self, lock):
-        """Only the holder can renew a lock, but anyone can set the time of a removed directory."""
+        """Only the holder can renew a lock. Before 0.5.0, anyone could renew a removed one."""
         def listed():
             parent, name = os.path.split(f"{MOUNT}/{lock}")
             return [entry.inode() for entry in os.scandir(parent) if entry.name == name]

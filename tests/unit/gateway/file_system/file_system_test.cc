@@ -279,6 +279,13 @@ TEST_F(FileSystemTest, AnExpiredLockIsReleasedByTime0) {
     EXPECT_EQ(code_of(set_mtime(m, 0)), Errno::NotEmpty);
 }
 
+TEST_F(FileSystemTest, ARemovedLockCannotBeRenewed) {
+    const FileId locks = make_directory(make_directory(kRootId, "priv"), "lock");
+    const FileId lock = make_directory(locks, "l");
+    take(rmdir(locks, "l"));
+    EXPECT_EQ(code_of(set_mtime(lock, directory.now)), Errno::StaleHandle);
+}
+
 // --- Deadlines, changes of others ---
 
 TEST_F(FileSystemTest, NobodyWaitsForEver) {
