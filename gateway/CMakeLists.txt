@@ -9,6 +9,7 @@ add_library(cfsgate_gateway STATIC
   file_system/file_system_names.cc
   file_system/ha_reserve.cc
   file_system/kept_texts.cc
+  file_system/listings.cc
   file_system/lock_table.cc
   file_system/open_files.cc
   file_system/open_quota.cc

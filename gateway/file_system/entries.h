@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "gateway/file_system/access.h"
+#include "gateway/file_system/listings.h"
 #include "gateway/file_system/open_files.h"
 #include "gateway/file_system/types.h"
 #include "gateway/file_system/virtual_files.h"
@@ -37,6 +38,8 @@ public:
     /// The attributes that a removed file keeps for those who have it open.
     Attributes last_attributes(const Inode& inode, std::string_view path) const;
 
+    Listings& listings() { return listings_; }
+
     // --- Who may come there ---
 
     /// An entry that is there. Errors: StaleHandle.
@@ -61,6 +64,7 @@ private:
     const AccessRules& access_;
     const VirtualFiles& virtual_files_;
     const OpenFiles& open_files_;
+    Listings listings_;
 };
 
 FileKind kind_of(EntryType type);

@@ -26,11 +26,11 @@
 namespace cfsgate::gateway {
 namespace {
 
-// Cookies tell where a listing goes on: "." 1, ".." 2, virtual entries from 3, an inode its number + 32.
+// Cookies tell where a listing goes on: "." 1, ".." 2, virtual entries from 3; listings.h has the rest.
 constexpr std::uint64_t kDotCookie = 1;
 constexpr std::uint64_t kDotDotCookie = 2;
 constexpr std::uint64_t kVirtualCookie = 3;
-constexpr std::uint64_t kInodeCookie = 32;
+static_assert(kVirtualCookie + kVirtualEntries <= kFirstInodePosition);
 
 }  // namespace
 
@@ -235,32 +235,32 @@ Status FileSystem::readdir(const Caller& caller, FileId directory, std::uint64_t
         }
     }
     if (lister.full) return {};
-    const InodeNumber after(cookie > kInodeCookie ? cookie - kInodeCookie : 0);
     // Virtual entries hide entries of the same name.
     const auto is_shown = [&](std::string_view name) {
         if (directory == kRootId && find_virtual(name)) return false;
         return caller.restriction == nullptr || access_->exports(caller, join_path(path, name));
     };
-    if (listing == Listing::NamesOnly) {
-        return view->children(self.number, after, [&](const store::ReadView::Child& child) {
-            if (!is_shown(child.name)) return true;
-            lister.offer({to_file_id(child.inode),
-                          kind_of(child.type),
-                          child.name,
-                          child.inode.value() + kInodeCookie,
-                          {}});
-            return !lister.full;
-        });
-    }
     const AccessRules::Below below = access_->below(path);
-    return view->headers(self.number, after, [&](const Inode& child) {
+    Status described;
+    const auto offer = [&](const store::ReadView::Child& child, std::uint64_t position) {
         if (!is_shown(child.name)) return true;
-        const std::uint32_t mode = below.mode(child.name, child.is_directory());
-        lister.offer({to_file_id(child.number), kind_of(child.type), child.name,
-                      child.number.value() + kInodeCookie,
-                      entries_->attributes_with_mode(*view, child, mode)});
-        return !lister.full;
-    });
+        DirectoryEntry entry{
+            to_file_id(child.inode), kind_of(child.type), child.name, position, {}};
+        if (listing == Listing::WithAttributes) {
+            const auto header = view->inode(child.inode);
+            // A name without an entry does not make the others unreadable.
+            if (!header && header.error().code == Errno::NotFound) return true;
+            if (!header) {
+                described = tl::unexpected(header.error());
+                return false;
+            }
+            entry.attributes = entries_->attributes_with_mode(
+                *view, *header, below.mode(child.name, header->is_directory()));
+        }
+        return sink(entry);
+    };
+    CFSGATE_TRY(entries_->listings().list(*view, self.number, cookie, offer));
+    return described;
 }
 
 FileSystemStatistics FileSystem::statfs() const {

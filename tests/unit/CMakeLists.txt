@@ -247,6 +247,7 @@ cfsgate_test(gateway_test PROGRAM gateway THREADS
     gateway/file_system/file_system_names_test.cc
     gateway/file_system/file_system_test.cc
     gateway/file_system/kept_texts_test.cc
+    gateway/file_system/listings_test.cc
     gateway/file_system/lock_table_test.cc
     gateway/file_system/open_files_test.cc
     gateway/file_system/operation_marks_test.cc

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // READDIR and READDIRPLUS, over a socket.
+#include <algorithm>
 #include <map>
 
+#include "gateway/file_system/listings.h"
 #include "tests/unit/gateway/nfs/libnfs_codec.h"
 #include "tests/unit/gateway/nfs/server_fixture.h"
 
@@ -88,6 +90,7 @@ protected:
         std::vector<std::string> names{".", ".."};
         for (int i = 0; i < 20; ++i)
             names.push_back("sixteen-letters" + std::string(1, name_of(i)));
+        std::ranges::sort(names.begin() + 2, names.end(), {}, position_of);
         return names;
     }
 };

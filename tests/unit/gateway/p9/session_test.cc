@@ -3,6 +3,8 @@
 
 #include <sys/stat.h>
 
+#include <set>
+
 #include "tests/unit/gateway/p9/session_fixture.h"
 
 namespace cfsgate::gateway::p9 {
@@ -236,7 +238,7 @@ TEST_F(SessionTest, AListingGoesOnBehindItsCookiesWhileEntriesGo) {
     }
     ASSERT_EQ(names.size(), 102U);
     EXPECT_EQ(names[0], ".");
-    EXPECT_EQ(names[101], "99");
+    EXPECT_EQ(std::set(names.begin(), names.end()).size(), 102U);
     EXPECT_EQ(client->ask(Type::Treaddir, Fields().u32(2).u64(0).u32(10)).error(), EINVAL);
 }
 
