@@ -288,9 +288,9 @@ FileSystem::Done<void> with_earlier_writes(MountAdapter& adapter, const HandlePt
                                            FileSystem::Done<void> done) {
     return [&adapter, handle, is_sent_again = Connection::request_name().is_sent_again,
             done = std::move(done)](const Status& flushed) {
+        if (!flushed) return done(flushed);
         const bool is_discarded = adapter.handles.take_discard(*handle);
-        if (!flushed || !handle->is_restored || !(is_discarded || is_sent_again))
-            return done(flushed);
+        if (!handle->is_restored || !(is_discarded || is_sent_again)) return done({});
         const Continuation earlier(adapter.files);
         const OpenFile& file = *handle->file;
         earlier.confirm({file.opened_version(), earlier.is_configuration(file.id()), is_discarded},

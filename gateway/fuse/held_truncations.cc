@@ -191,7 +191,7 @@ bool HeldTruncations::wait(FileId id, std::function<void()> then) {
 void HeldTruncations::published(const HandlePtr& handle) {
     {
         const MutexLock lock(mutex_);
-        handle->keep_hold(Handle::Hold::None);
+        if (!has_left_) handle->keep_hold(Handle::Hold::None);
         drop_holder(handle);
     }
     let_go(handle->file->id());
@@ -204,7 +204,7 @@ void HeldTruncations::refused(const HandlePtr& handle) {
         const bool is_late = handle->missed || handle->overtaken;
         handle->refused = !is_late;
         handle->hold = is_late ? Handle::Hold::None : Handle::Hold::Held;
-        handle->keep_hold(Handle::Hold::None);
+        if (!has_left_) handle->keep_hold(Handle::Hold::None);
         if (is_late) drop_holder(handle);
     }
     let_go(handle->file->id());
@@ -239,6 +239,7 @@ void HeldTruncations::leave() {
     // Their end is an answer, which goes nowhere now.
     std::unordered_map<FileId, Waiting> waiting;
     MutexLock lock(mutex_);
+    has_left_ = true;
     flushed_.clear();
     waiting.swap(waiting_);
     inodes_waited_for_ = 0;

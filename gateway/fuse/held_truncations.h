@@ -118,7 +118,8 @@ public:
     void refused(const HandlePtr& handle) CFSGATE_EXCLUDES(mutex_);
     /// For a handle of the process before, which held a truncation.
     void restore(const HandlePtr& handle, Handle::Hold hold) CFSGATE_EXCLUDES(mutex_);
-    /// The next process goes on with what is held.
+    /// The next process goes on with what is held. It gets the unanswered writes again, so their
+    /// truncations stay held for it, however they end here.
     void leave() CFSGATE_EXCLUDES(mutex_);
 
     std::uint64_t count() const { return count_.load(std::memory_order_relaxed); }
@@ -158,6 +159,7 @@ private:
     std::deque<Pending> flushed_ CFSGATE_GUARDED_BY(mutex_);
     std::unordered_map<FileId, Waiting> waiting_ CFSGATE_GUARDED_BY(mutex_);
     bool stopping_ CFSGATE_GUARDED_BY(mutex_) = false;
+    bool has_left_ CFSGATE_GUARDED_BY(mutex_) = false;
     std::atomic<std::size_t> inodes_waited_for_{0};  ///< size of waiting_: mostly 0, read unlocked
     std::atomic<std::uint64_t> count_{0};
     std::thread thread_;

@@ -151,6 +151,24 @@ def test_a_lone_daemon_serves_after_the_wait_and_spares_the_next_one_its_own(rin
 
 # --- Calls that are sent again ---
 
+@pytest.mark.needs(prerequisites.fuse_resend)
+def test_an_overwrite_that_waits_through_a_handover_still_truncates(ring):
+    n1, n2, n3 = ring.nodes
+    save(n1, "f", "a longer text")
+    n2.pause_daemon()
+    n3.suspend_service()
+    cfs.wait_for(lambda: cluster_status(n1)["configuration"]["mode"] != "synced",
+                 "the state sync waits for n2", 30, every=0.05)
+    writer = n1.spawn("sh", "-c", "printf new >/etc/pve/f")
+    cfs.wait_for(lambda: cluster_status(n1)["held"], "the write waits", 30, every=0.05)
+    n1.suspend_service()
+    n2.resume_daemon()
+
+    n1.start_service()
+    assert writer.wait(30) == 0, n1.log("spawn")
+    assert content(n1, "f") == "new"
+
+
 class Interrupted:
     """Calls that n1 has applied. They wait for the paused n2 and n3 when its daemon crashes."""
 

@@ -254,6 +254,7 @@ cfsgate_test(gateway_test PROGRAM gateway THREADS
     gateway/file_system/origins_test.cc
     gateway/file_system/virtual_files_test.cc
     gateway/fuse/connection_test.cc
+    gateway/fuse/held_truncations_test.cc
     gateway/fuse/kernel_cache_test.cc
     gateway/fuse/operations_test.cc
     gateway/fuse/pending_signals_test.cc
