@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Generates the man pages, the command reference and the bash completion.
+"""Generates the man pages, the manual's settings and the bash completion.
 
 The source is the command table of cfsgate and the option table of cfsgated, which both programs
 print with --help-json.
@@ -99,9 +99,9 @@ def self_test(interface: Interface) -> list[str]:
     """Returns the injected mistakes that `check` does not detect."""
     sources = read_sources()
     sources.update(regenerate(sources, interface))
-    extra_command = dataclasses.replace(interface.commands[0], name="extra")
-    more_commands = dataclasses.replace(interface, commands=interface.commands + [extra_command])
     extra_option = Option("extra", "", "PATH", "text", "", "extra")
+    extra_command = dataclasses.replace(interface.commands[0], name="extra", options=[extra_option])
+    more_commands = dataclasses.replace(interface, commands=interface.commands + [extra_command])
     more_options = dataclasses.replace(interface, daemon=interface.daemon + [extra_option])
 
     def appended(name: str, text: str) -> dict[str, str]:

@@ -6,7 +6,6 @@ import json
 import re
 import shlex
 import subprocess
-import textwrap
 from collections.abc import Iterator
 from typing import Any
 
@@ -144,40 +143,24 @@ def markdown(text: str) -> str:
     return re.sub(code, lambda match: f"`{match[1] or match[2]}`", text)
 
 
-def markdown_options(options: list[Option]) -> list[str]:
-    lines = ["| Option | Description |", "| --- | --- |"]
-    for option in options:
+def markdown_table(heading: str, rows: list[tuple[list[str], Option]]) -> list[str]:
+    """Each row has the names of an option, and the option."""
+    lines = [f"| {heading} | Description |", "| --- | --- |"]
+    for names, option in rows:
         value = f" {option.value}" if option.value else ""
         default = f" (default: `{option.initial}`)" if option.initial else ""
-        cells = (", ".join(f"`{flag}{value}`" for flag in option.flags()),
+        cells = (", ".join(f"`{name}{value}`" for name in names),
                  markdown(sentence(option.text)) + default)
         lines.append("| " + " | ".join(cell.replace("|", "\\|") for cell in cells) + " |")
     return lines
 
 
-def markdown_command(command: Command) -> list[str]:
-    text = markdown(f"{command.summary}. {command.description}".strip())
-    lines = [f"### cfsgate {command.name}", "", "```text", *command.usage, "```", "",
-             *textwrap.wrap(text, 100, break_on_hyphens=False), ""]
-    if command.options:
-        lines += markdown_options(command.options) + [""]
-    if command.examples:
-        lines += ["```sh", *command.examples, "```", ""]
-    return lines
-
-
 def markdown_blocks(interface: Interface) -> dict[str, str]:
     """The generated blocks of docs/reference/cli.md."""
-    commands = []
-    for title, members in interface.sections():
-        commands += [f"## {title} commands", ""]
-        commands += [line for command in members for line in markdown_command(command)]
-    blocks = {
-        "commands": commands[:-1],
-        "global": markdown_options(interface.global_options()),
-        "daemon": markdown_options([one for one in interface.daemon if not one.file_key]),
-        "settings": markdown_options([one for one in interface.daemon if one.file_key]),
-    }
+    daemon = [(one.flags(), one) for one in interface.daemon if one.file_key]
+    client = [([f"{one.file_key} ="], one) for one in interface.settings()
+              if one not in interface.daemon]
+    blocks = {"settings": markdown_table("Option", daemon), "client": markdown_table("Key", client)}
     return {name: "\n" + "\n".join(lines) + "\n" for name, lines in blocks.items()}
 
 
