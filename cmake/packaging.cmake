@@ -97,19 +97,20 @@ endif()
 
 set(man_tool ${PROJECT_SOURCE_DIR}/scripts/man_pages.py)
 set(man_folder ${PROJECT_BINARY_DIR}/docs/man)
-set(man_pages cfsgate.1 cfsgate.conf.5 cfsgated.8 pvecm.1)
+set(man_pages cfsgate.1 cfsgate.conf.5 cfsgate-metrics.7 cfsgated.8 pvecm.1)
 list(TRANSFORM man_pages PREPEND ${PROJECT_SOURCE_DIR}/docs/man/ OUTPUT_VARIABLE man_sources)
 list(TRANSFORM man_sources APPEND .in)
-set(man_files cfsgate.1.gz cfsgate.conf.5.gz cfsgated.8.gz)
+set(man_files cfsgate.1.gz cfsgate.conf.5.gz cfsgate-metrics.7.gz cfsgated.8.gz)
 list(TRANSFORM man_files PREPEND ${man_folder}/)
 add_custom_command(OUTPUT ${man_files} ${man_folder}/pvecm.1.gz
   COMMAND ${Python3_EXECUTABLE} -B ${man_tool} build --output ${man_folder}
     --cfsgate $<TARGET_FILE:cfsgate> --cfsgated $<TARGET_FILE:cfsgated> --version ${PROJECT_VERSION}
     "--emulator=${CMAKE_CROSSCOMPILING_EMULATOR}"
   DEPENDS cfsgate cfsgated ${man_tool} ${PROJECT_SOURCE_DIR}/scripts/lib/cli_reference.py
-    ${man_sources} COMMENT "Generating man pages" VERBATIM)
+    ${PROJECT_SOURCE_DIR}/gateway/control/metrics_text.cc ${man_sources}
+  COMMENT "Generating man pages" VERBATIM)
 add_custom_target(man ALL DEPENDS ${man_files})
-foreach(section 1 5 8)
+foreach(section 1 5 7 8)
   set(pages ${man_files})
   list(FILTER pages INCLUDE REGEX "[.]${section}[.]gz$")
   install(FILES ${pages} DESTINATION ${CMAKE_INSTALL_MANDIR}/man${section} COMPONENT cfsgate)

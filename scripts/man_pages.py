@@ -3,12 +3,13 @@
 """Generates the man pages, the manual's settings and the bash completion.
 
 The source is the command table of cfsgate and the option table of cfsgated, which both programs
-print with --help-json.
+print with --help-json. The metrics come from their HELP texts in the daemon's source.
 
   build      write the man pages, from the templates in docs/man
   update     rewrite the generated blocks of docs/reference/cli.md and etc/bash-completion/cfsgate
   check      exit with 1 if those files are stale, etc/cfsgate.conf does not list exactly the
-             known keys, a page mentions an unknown option, or groff prints a warning
+             known keys, a page mentions an unknown option, the page of the metrics does not
+             list exactly the daemon's, or groff prints a warning
   self-test  verify that `check` detects each of these mistakes
 """
 import argparse
@@ -26,21 +27,24 @@ import cli_reference  # noqa: E402
 from cli_reference import Interface, Option  # noqa: E402
 
 REPOSITORY = pathlib.Path(__file__).resolve().parent.parent
-PAGES = ("cfsgate.1", "cfsgate.conf.5", "cfsgated.8", "pvecm.1")
+PAGES = ("cfsgate.1", "cfsgate.conf.5", "cfsgate-metrics.7", "cfsgated.8", "pvecm.1")
 REFERENCE = "docs/reference/cli.md"
 COMPLETION = "etc/bash-completion/cfsgate"
 DEFAULT_CONFIG = "etc/cfsgate.conf"
+METRICS = "gateway/control/metrics_text.cc"
 BLOCK = re.compile(r"(BEGIN GENERATED (\w+)[^\n]*\n).*?^([^\n]*END GENERATED \2)", re.S | re.M)
 
 
 def read_sources() -> dict[str, str]:
-    names = [REFERENCE, COMPLETION, DEFAULT_CONFIG] + [f"docs/man/{page}.in" for page in PAGES]
+    names = [REFERENCE, COMPLETION, DEFAULT_CONFIG, METRICS]
+    names += [f"docs/man/{page}.in" for page in PAGES]
     return {name: (REPOSITORY / name).read_text(encoding="utf-8") for name in names}
 
 
-def render_page(template: str, interface: Interface, version: str) -> str:
-    values = {**cli_reference.man_blocks(interface), "VERSION": version}
-    return re.sub(r"@([A-Z_]+)@", lambda match: values[match[1]], template)
+def render_page(page: str, sources: dict[str, str], interface: Interface, version: str) -> str:
+    values = {**cli_reference.man_blocks(interface), "VERSION": version,
+              "METRICS": cli_reference.roff_metrics(sources[METRICS])}
+    return re.sub(r"@([A-Z_]+)@", lambda match: values[match[1]], sources[f"docs/man/{page}.in"])
 
 
 def regenerate(sources: dict[str, str], interface: Interface) -> dict[str, str]:
@@ -56,7 +60,7 @@ def build(output: pathlib.Path, interface: Interface, version: str) -> None:
     output.mkdir(parents=True, exist_ok=True)
     sources = read_sources()
     for page in PAGES:
-        text = render_page(sources[f"docs/man/{page}.in"], interface, version)
+        text = render_page(page, sources, interface, version)
         (output / f"{page}.gz").write_bytes(gzip.compress(text.encode(), mtime=0))
 
 
@@ -85,13 +89,23 @@ def check_page(name: str, page: str, interface: Interface) -> Iterator[str]:
         yield from (f"{name}: groff: {line}" for line in done.stderr.splitlines())
 
 
+def check_metrics(name: str, page: str, source: str) -> Iterator[str]:
+    known = set(re.findall(r'"(cfsgate_\w+)"', source))
+    listed = set(re.findall(r"^\\fB(cfsgate_\w+)\\fR \(", page, re.M))
+    mentioned = set(re.findall(r"cfsgate_\w+", page))
+    yield from (f"{name}: metric {metric} is missing" for metric in sorted(known - listed))
+    yield from (f"{name}: unknown metric {metric}" for metric in sorted(mentioned - known))
+
+
 def check(sources: dict[str, str], interface: Interface) -> list[str]:
     found = [f"{name}: out of date; run 'scripts/man_pages.py update'"
              for name, text in regenerate(sources, interface).items() if text != sources[name]]
     found += check_default_config(sources[DEFAULT_CONFIG], interface)
     for page in PAGES:
-        text = render_page(sources[f"docs/man/{page}.in"], interface, "0")
+        text = render_page(page, sources, interface, "0")
         found += check_page(page, text, interface)
+        if page == "cfsgate-metrics.7":
+            found += check_metrics(page, text, sources[METRICS])
     return found
 
 
@@ -115,6 +129,9 @@ def self_test(interface: Interface) -> list[str]:
         ("key extra is missing", sources, more_options),
         ("unknown key backup.extra", appended(DEFAULT_CONFIG, "#extra = 1\n"), interface),
         ("unknown option --extra", appended(template, ".B \\-\\-extra\n"), interface),
+        ("metric cfsgate_extra is missing", appended(METRICS, '"cfsgate_extra"'), interface),
+        ("unknown metric cfsgate_extra",
+         appended("docs/man/cfsgate-metrics.7.in", ".B cfsgate_extra\n"), interface),
     ]
     if shutil.which("groff"):
         cases.append(("cfsgate.1: groff:", appended(template, ".XYZ\n"), interface))

@@ -1,4 +1,4 @@
-# Alerts for Prometheus. What each means and what to do: /usr/share/doc/cfsgate/reference/metrics.md.
+# Alerts for Prometheus. The annotations of each say what it means and what to do; man cfsgate-metrics has the metrics.
 # They ask for nothing that a cluster of this kind cannot have: two nodes without a quorum device never have one to
 # spare, so nobody is told of that.
 # The daemon judges its state, and exports the result as cfsgate_finding. Only rates and comparisons with Prometheus

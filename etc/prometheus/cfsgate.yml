@@ -1,5 +1,5 @@
 # What Prometheus needs to watch a cluster: a part for its prometheus.yml. On each node the daemon answers at
-# the address of `metrics-listen` in /etc/cfsgate/cfsgate.conf. See /usr/share/doc/cfsgate/reference/metrics.md.
+# the address of `metrics-listen` in /etc/cfsgate/cfsgate.conf. See /usr/share/doc/cfsgate/monitoring.md.
 rule_files:
   - cfsgate-alerts.yml
 

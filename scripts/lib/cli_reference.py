@@ -135,6 +135,16 @@ def man_blocks(interface: Interface) -> dict[str, str]:
             "KEYS": "\n".join(keys)}
 
 
+def roff_metrics(source: str) -> str:
+    """The metrics with their HELP texts, read from the source because no daemon has them all."""
+    lines = []
+    pattern = r'\.(gauge|counter|family)\(\s*"(\w+)",\s*(?:Type::(\w+),\s*)?"([^"\\]+)"[,)]'
+    for name, kind, text in sorted((name, kind.lower() or method, text)
+                                   for method, name, kind, text in re.findall(pattern, source)):
+        lines += [".TP", f"\\fB{name}\\fR ({kind})", roff(text)]
+    return "\n".join(lines)
+
+
 # --- Markdown ---
 
 def markdown(text: str) -> str:

@@ -117,22 +117,13 @@ def test_the_rules_and_the_example_are_valid():
         assert done.returncode == 0, done.stdout + done.stderr
 
 
-def test_the_page_says_what_the_alerts_say():
-    """Names, severities, durations and recommended commands match the rules."""
+def test_each_alert_describes_itself():
+    """The rules file is the only description of the alerts."""
     rules = cfs.read(RULES).decode().split("- alert: ")[1:]
-    page = cfs.read(f"{REPOSITORY}/docs/reference/metrics.md").decode()
-    rows = [line for line in page.splitlines() if line.startswith("| Cfsgate")]
-    assert len(rows) == len(rules) > 15
-    for rule, row in zip(rules, rows):
-        name, severity, duration, _, action = (cell.strip() for cell in row.split("|")[1:-1])
-        assert rule.startswith(f"{name}\n")
-        assert re.findall(r"severity: (\w+)", rule) == [severity], name
-        assert "".join(re.findall(r"^ +for: (\w+)$", rule, re.MULTILINE)) == duration, name
-        advice = re.search(r'action: "(.*)"', rule)[1]
-        for command in re.findall(r"`([^`]+)`", action):
-            assert command in advice, name
-        for command in re.findall(r"\b(?:cfsgate|systemctl|journalctl) [\w-]+", advice):
-            assert f"`{command}" in action, name
+    assert len(rules) > 15
+    for rule in rules:
+        assert re.findall(r"severity: (\w+)", rule) in (["warning"], ["critical"]), rule
+        assert re.search(r'^ +summary: ".+"\n +action: ".+"$', rule, re.MULTILINE), rule
 
 
 @pytest.mark.ci
@@ -172,13 +163,10 @@ def test_the_dashboard_is_one(tmp_path):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-def test_all_are_documented_and_no_others_are_used():
-    """By the source, since no daemon has all of them."""
+def test_no_unknown_metric_is_used():
+    """By the source, since no daemon has all of them. scripts/man_pages.py checks the man page."""
     source = cfs.read(f"{REPOSITORY}/gateway/control/metrics_text.cc").decode()
     there = set(re.findall(r'"(cfsgate_\w+)"', source))
-    page = cfs.read(f"{REPOSITORY}/docs/reference/metrics.md").decode()
-    documented = set(re.findall(r"^\| `(\w+)`", page, re.M))
-    assert documented == there
     for name in os.listdir(PROMETHEUS):
         text = cfs.read(f"{PROMETHEUS}/{name}").decode()
         used = set(re.findall(r"\bcfsgate_\w+?(?=_bucket|_sum|_count|\b)", text))
