@@ -3,7 +3,7 @@
 #
 #   cmake -DSOURCE=DIR -DRELEASE=0.2.0 -DOUTPUT=PATH -P build_version.cmake
 #
-# docs/reference/packages.md, "Versions", defines the format. Builds are ordered by the time of their
+# docs/install.md, "Versions", defines the format. Builds are ordered by the time of their
 # commit, because a shallow clone or an archive has no commit count.
 cmake_minimum_required(VERSION 3.25)
 
