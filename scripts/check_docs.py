@@ -32,7 +32,8 @@ TEXT_MARK = re.compile(r"<!-- (\S+) (\w+) -->")
 TABLE_MARK = re.compile(r"\| `([^`]+)` `(\w+)` \|$")
 LINK = re.compile(r"\[[^\]]*\]\(([^)#\s]*)(?:#([^)]*))?\)")
 QUOTED = re.compile(r"`([\w./*-]+)`")
-BESIDE_CODE = ["replication/core/WIRE.md", "gateway/p9/README.md"]
+DOCUMENTS = ("*.md", "docs/**/*.md", "replication/core/WIRE.md", "gateway/p9/README.md", "tests/*/README.md",
+             "tests/system/*/README.md")
 INSTALLED = "/usr/share/doc/cfsgate/"
 NAMED = re.compile(rf"({INSTALLED}|\bdocs/)([\w/-]+\.md)")
 REQUESTS = "gateway/api/requests.h"
@@ -246,7 +247,7 @@ def read_file(path):
 
 
 def check_all():
-    documents = sorted(glob.glob("*.md") + glob.glob("docs/**/*.md", recursive=True) + BESIDE_CODE)
+    documents = sorted(name for pattern in DOCUMENTS for name in glob.glob(pattern, recursive=True))
     found = [(name, *wrong) for name in documents for wrong in check_text(name, read_file(name), read_file)]
     for pattern in ("*/**/*.cc", "clients/**/*.js", "etc/prometheus/*.yml"):
         for name in sorted(glob.glob(pattern, recursive=True)):
