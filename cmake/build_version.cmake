@@ -14,7 +14,7 @@ if(EXISTS "${SOURCE}/cmake/released_commit")
   file(READ "${SOURCE}/cmake/released_commit" archived_commit)
 endif()
 # Everything that goes into a package.
-set(packaged ARCHITECTURE.md CHANGELOG.md CMakeLists.txt CMakePresets.json
+set(packaged CHANGELOG.md CMakeLists.txt CMakePresets.json
   clients cmake docs etc gateway replication scripts store)
 # It would override the times of files.
 unset(ENV{SOURCE_DATE_EPOCH})

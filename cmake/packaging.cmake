@@ -147,9 +147,9 @@ install(FILES ${man_folder}/pvecm.1.gz DESTINATION ${CMAKE_INSTALL_MANDIR}/man1
 
 # --- Documentation of a package, as Debian wants it ---
 
+# Only the administrators' pages. is_installed() in scripts/check_docs.py must agree.
 install(DIRECTORY docs/ DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT cfsgate
-  FILES_MATCHING PATTERN "*.md" PATTERN "*.png" PATTERN man EXCLUDE)
-install(FILES ARCHITECTURE.md DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT cfsgate)
+  FILES_MATCHING PATTERN "*.md" PATTERN "*.png" PATTERN man EXCLUDE PATTERN internals EXCLUDE)
 
 # From SOURCE_DATE_EPOCH where it is set.
 string(TIMESTAMP package_date "%a, %d %b %Y %H:%M:%S +0000" UTC)

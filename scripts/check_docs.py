@@ -9,6 +9,7 @@ A number is compared where its place in the code is named, in one of two ways:
 A folder instead of a file means any file below it.
 
 Also checks the documents that programs and alerts name: by their place on a host where cfsgate is installed.
+Those, and the links of the installed pages, must lead to files of the package.
 
 Prints one line `file:line: what is wrong` for each mistake; exit code 1 then.
 """
@@ -118,6 +119,11 @@ def is_there(name):
     return bool(glob.glob(name.rstrip("/")))
 
 
+def is_installed(name):
+    """Whether the package has this file in its manual; see cmake/packaging.cmake."""
+    return bool(re.fullmatch(r"docs/(?!internals/|man/).*\.(md|png)", name))
+
+
 def has_heading(text, anchor):
     """By GitHub's rule for the names of headings."""
     headings = re.findall(r"^#+ (.*)$", text, re.MULTILINE)
@@ -131,6 +137,8 @@ def check_link(document, text, link, anchor, read, there):
     file = os.path.normpath(os.path.join(os.path.dirname(document), link)) if link else document
     if link and not there(file):
         return f"{link}: there is no such file"
+    if is_installed(document) and not is_installed(file):
+        return f"{link}: the installed manual lacks this file"
     if anchor and not has_heading(read(file) if link else text, anchor):
         return f"{link}#{anchor}: there is no such heading"
     return None
@@ -170,6 +178,8 @@ def check_messages(text, there=is_there):
                 found.append((number, f"docs/{name}: on a host that is {INSTALLED}{name}"))
             elif not there(f"docs/{name}"):
                 found.append((number, f"docs/{name}: there is no such file"))
+            elif not is_installed(f"docs/{name}"):
+                found.append((number, f"docs/{name}: the installed manual lacks this file"))
     return found
 
 
@@ -249,7 +259,7 @@ def read_file(path):
 def check_all():
     documents = sorted(name for pattern in DOCUMENTS for name in glob.glob(pattern, recursive=True))
     found = [(name, *wrong) for name in documents for wrong in check_text(name, read_file(name), read_file)]
-    for pattern in ("*/**/*.cc", "clients/**/*.js", "etc/prometheus/*.yml"):
+    for pattern in ("*/**/*.cc", "clients/**/*.js", "etc/prometheus/*.yml", "etc/apt/*", "etc/*.in"):
         for name in sorted(glob.glob(pattern, recursive=True)):
             if not name.startswith(("build", "tests")):
                 found += [(name, *wrong) for wrong in check_messages(read_file(name))]
@@ -305,6 +315,11 @@ constexpr int kOther = kBytes;
     wrong = [number for number, _ in check_messages("\n".join(names), lambda name: name == "docs/a.md")]
     if wrong != [2, 3] or len(check_requests('kCommand = "a"; CFSGATE_FIELDS(b);', "`b`\n## Control socket\n`a`")) != 1:
         sys.exit(f"self-test: messages {wrong}, or requests")
+    links = "[a](b.md)\n[a](internals/b.md)\n[a](../CHANGELOG.md)"
+    wrong = [number for number, _ in check_text("docs/a.md", links, read, lambda name: True)]
+    if (wrong != [2, 3] or check_text("docs/internals/a.md", links, read, lambda name: True)
+            or not check_messages(f'"see {INSTALLED}internals/b.md"', lambda name: True)):
+        sys.exit(f"self-test: installed manual {wrong}")
     status = 'CFSGATE_FIELDS(e); struct Status { kD = "d"; CFSGATE_FIELDS(a, as(x, "b"), if_set(c), as(y, kD));'
     wrong = check_status(status, "| `d` | |\n## Status fields\n| `a`, `b` | and `d` |\n| `c` | |\n")
     if [message.split()[0] for _, message in wrong] != ["`d`"]:
