@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The file that declares a mirror. docs/reference/exports.md lists its keys.
+// The file that declares a mirror. docs/exports.md lists its keys.
 #pragma once
 
 #include <sys/types.h>

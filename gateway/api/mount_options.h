@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The options with which this host mounts its exports. The mount units in etc/ define them, and the
-// build copies them from there. docs/reference/exports.md gives the reason for each.
+// build copies them from there. docs/exports.md gives the reason for each.
 #pragma once
 
 #include <cstdint>

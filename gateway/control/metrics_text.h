@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The daemon's numbers for Prometheus. They come from the answer to `cfsgate status`, so that there is
-// one list of them. docs/reference/metrics.md explains each.
+// one list of them. Their man page is generated from the HELP texts.
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Brings the tree's `corosync.conf` to corosync: docs/internals/replication.md.
+// Brings the tree's `corosync.conf` to corosync: docs/internals/epochs.md.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Keeps a store equal to the database of a running pmxcfs. docs/internals/shadow.md.
+// Keeps a store equal to the database of a running pmxcfs. docs/internals/daemon.md.
 #pragma once
 
 #include <chrono>

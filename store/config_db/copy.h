@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Maintains config.db as a copy of the tree, while administrators read, edit and replace the file.
-// docs/internals/startup.md explains the order of the writes.
+// docs/internals/daemon.md explains the order of the writes.
 #pragma once
 
 #include <cstdint>

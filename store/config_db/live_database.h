@@ -3,7 +3,7 @@
 //
 // The files are only read, and never locked or opened with SQLite. pmxcfs holds none of SQLite's locks,
 // so a connection would take itself for the only one and truncate the WAL index that pmxcfs has mapped,
-// which kills pmxcfs. docs/internals/shadow.md explains why each state that this shows has existed.
+// which kills pmxcfs. docs/internals/daemon.md explains why each state that this shows has existed.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The file `config.db.imported`: what the store knows about the config.db beside it.
-// docs/internals/startup.md describes the format.
+// docs/internals/daemon.md describes the format.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The entries of the audit log. docs/reference/history.md lists their fields.
+// The entries of the audit log. docs/history.md lists their fields.
 #pragma once
 
 #include <string>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The startup decision: a pure function from facts to a plan. A start executes the plan, and
-// --check-start prints it. docs/internals/startup.md has it as a table.
+// --check-start prints it. docs/internals/daemon.md has it as a table.
 #pragma once
 
 #include <cstdint>
