@@ -66,7 +66,8 @@ add_library(cfsgate_replication STATIC
   node/own_cluster.cc
   node/quorum.cc
   node/rotation_gate.cc
-  node/values_group.cc)
+  node/values_group.cc
+  node/wait_file.cc)
 target_link_libraries(cfsgate_replication 
   PUBLIC cfsgate_store cfsgate_replication_core cfsgate_values
   PRIVATE cfsgate_corosync)

@@ -20,6 +20,7 @@
 #include "replication/node/cluster_node.h"
 #include "replication/node/own_cluster.h"
 #include "replication/node/reload_gate.h"
+#include "replication/node/wait_file.h"
 #include "store/base/check.h"
 #include "store/base/contain.h"
 #include "store/base/mailbox.h"
@@ -79,6 +80,8 @@ public:
           mailbox_(std::move(mailbox)),
           node_(store, options, *this, log),
           activity_file_(options.run_directory, node_.activity(), log),
+          wait_file_(options.run_directory, node_.shown_quorum().daemon_wait(),
+                     std::chrono::steady_clock::now(), log),
           lineage_(store, lineage_options(store_options, options), log),
           applier_(store, listener(), applier_callbacks(), options.apply_bytes_max, lineage_, log),
           published_(node_.describe()) {}
@@ -227,6 +230,7 @@ private:
     ReloadGate reloads_;
     ClusterNode node_;
     ActivityFile activity_file_;
+    WaitFile wait_file_;
     ShownQuorum& shown_quorum_ = node_.shown_quorum();
     SteadyTime next_tick_{};
     bool more_configuration_ = false;  // not taken to its end
@@ -304,6 +308,7 @@ void Cluster::stop() {
         thread_.join();
     }
     activity_file_.update();
+    wait_file_.update(std::chrono::steady_clock::now());
     applier_.stop();
     if (const Status closed = options_.is_handing_over() ? Status() : lineage_.close(); !closed) {
         log_->warn("cannot close the lineage: {}", closed.error().detail);
@@ -440,6 +445,7 @@ void Cluster::tick() {
     reloads_.release_overdue(now());
     node_.tick();
     activity_file_.update();
+    wait_file_.update(now());
 }
 
 void Cluster::connect_quorum() {

@@ -7,6 +7,8 @@
 namespace cfsgate::replication {
 namespace {
 
+constexpr std::chrono::seconds kPromptRestart{5};
+
 std::string listed_ids(const std::vector<NodeId>& nodes) {
     std::string text;
     for (const NodeId node : nodes)
@@ -48,12 +50,23 @@ void DaemonWait::on_view() {
 
 void DaemonWait::on_quorum_shown() {
     needed_ = Needed::Nobody;
+    deadline_.reset();
     awaited_.clear();
 }
 
 void DaemonWait::on_shown_quorum_lost() { rearm(Needed::Majority); }
 
 void DaemonWait::on_corosync_lost() { rearm(Needed::All); }
+
+std::optional<KeptWait> DaemonWait::to_keep(SteadyTime now) const {
+    if (!deadline_ || now > *deadline_ + kPromptRestart) return {};
+    return KeptWait{*deadline_, now};
+}
+
+void DaemonWait::restore(const KeptWait& kept, SteadyTime now) {
+    if (kept.at > now || now - kept.at > kPromptRestart) return;
+    deadline_ = std::min(kept.deadline, now + kWaitForDaemons);
+}
 
 void DaemonWait::rearm(Needed needed) {
     needed_ = std::max(needed_, needed);

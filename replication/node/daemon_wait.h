@@ -10,9 +10,11 @@
 //
 // The wait ends after kWaitForDaemons, because a daemon may never return. It also ends when a change
 // is delivered: its sender already serves, and this node has synced with it. A node that shows
-// quorum never waits, so a lone daemon keeps saving and renewing its locks.
+// quorum never waits, so a lone daemon keeps saving and renewing its locks. A prompt restart
+// continues the wait. If each restart began a new one, repeated restarts would block /etc/pve and the
+// HA locks indefinitely.
 //
-// Restarting daemons in any order thus displaces no acknowledged save, provided that each is back
+// Restarting each daemon, in any order, thus displaces no acknowledged save, provided that each is back
 // within kWaitForDaemons. tests/model/restarts.py checks that.
 #pragma once
 
@@ -29,6 +31,12 @@
 namespace cfsgate::replication {
 
 inline constexpr std::chrono::seconds kWaitForDaemons{10};
+
+/// What a daemon that waits hands to its next process.
+struct KeptWait {
+    SteadyTime deadline;
+    SteadyTime at;
+};
 
 /// `members` are the nodes in the configuration group. Threads: the node's.
 class DaemonWait {
@@ -49,6 +57,12 @@ public:
     /// keep the HA services from their locks indefinitely.
     void on_shown_quorum_lost();
     void on_corosync_lost();
+
+    /// None unless a wait is in progress, or has just timed out without quorum being shown.
+    std::optional<KeptWait> to_keep(SteadyTime now) const;
+    /// Before the first event. Has no effect after a longer absence, in which the awaited daemons may
+    /// have come and gone.
+    void restore(const KeptWait& kept, SteadyTime now);
 
 private:
     enum class Needed : std::uint8_t { Nobody, Majority, All };

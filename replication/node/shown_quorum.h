@@ -43,6 +43,7 @@ public:
     bool was_shown() const { return was_shown_; }
     /// The last change of is_shown(), in seconds since 1970.
     std::uint32_t since() const { return since_; }
+    DaemonWait& daemon_wait() { return wait_; }
     const std::vector<NodeId>& awaited_daemons() const { return wait_.awaited(); }
 
     /// The group's connection was read to its end after quorum was gained. corosync queues a ring's

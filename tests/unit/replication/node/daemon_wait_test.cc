@@ -4,9 +4,14 @@
 #include <chrono>
 #include <cstdint>
 #include <initializer_list>
+#include <string>
 #include <vector>
 
 #include <gtest/gtest.h>
+
+#include "replication/node/wait_file.h"
+#include "store/base/files.h"
+#include "tests/support/store_directory.h"
 
 namespace cfsgate::replication {
 namespace {
@@ -80,6 +85,29 @@ TEST_F(DaemonWaitTest, TheLossOfCorosyncCountsAsAStart) {
     now += std::chrono::hours(1);
     wait.on_corosync_lost();
     EXPECT_TRUE(waits_with({1, 2}));
+}
+
+TEST_F(DaemonWaitTest, OnlyAPromptRestartContinuesTheWait) {
+    using std::chrono::seconds;
+    const test::StoreDirectory run;
+    WaitFile file(run.path(), wait, now, null_logger());
+    ASSERT_TRUE(waits_with({1}));
+    file.update(now + seconds(7));
+    // Format 1, with 3,610,000 and 3,607,000 ms.
+    EXPECT_EQ(test::take(read_small_file(run.file("waiting"))),
+              std::string("cfsgate waiting 1\n\x90\x15\x37\0\0\0\0\0\xd8\x09\x37\0\0\0\0\0", 34));
+    const auto waits_after_start_at = [&](seconds time) {
+        DaemonWait next(quorum, null_logger());
+        const WaitFile restored(run.path(), next, now + time, null_logger());
+        return next.must_wait(nodes({1}), now + time);
+    };
+    EXPECT_TRUE(waits_after_start_at(seconds(9)));
+    EXPECT_FALSE(waits_after_start_at(seconds(10)));
+    EXPECT_TRUE(waits_after_start_at(seconds(13)));
+
+    wait.on_quorum_shown();
+    file.update(now + seconds(8));
+    EXPECT_TRUE(waits_after_start_at(seconds(10)));
 }
 
 }  // namespace
