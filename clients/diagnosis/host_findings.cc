@@ -199,11 +199,15 @@ health::Findings find_own_problems(const std::string& control, const responses::
     for (const responses::FindingRecord& outcome : git::read_outcomes(control))
         report.add(outcome.findings);
     const bool is_on_host = is_on_host_of(control, status);
-    if (is_on_host) {
+    // After a handover, a probe of the mount would wait too, and this status would be outdated by then.
+    const bool is_waiting = status.cluster && status.cluster->awaits_sync;
+    if (is_on_host && !is_waiting) {
         check_service(control, status, export_mounts, inquirer, report);
     } else {
-        report.add(health::not_checked(health::kServiceCheck,
-                                       "cannot probe it from another container or a sandbox"));
+        report.add(health::not_checked(
+            health::kServiceCheck, is_on_host
+                                       ? "cannot probe it while it waits for the cluster"
+                                       : "cannot probe it from another container or a sandbox"));
         for (const health::Finding& last : status.findings) {
             if (last.check == health::kServiceCheck && last.reporter == status.node)
                 report.add(last);

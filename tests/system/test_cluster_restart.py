@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Daemons that return at different times displace no save, and report no false success."""
+import contextlib
 import errno
 import os
 import signal
+import subprocess
 
 import pytest
 
@@ -147,6 +149,29 @@ def test_a_lone_daemon_serves_after_the_wait_and_spares_the_next_one_its_own(rin
     n2.start_service()
     assert cfs.read(f"{n2.tree}/user.cfg") == b"alice bob\n"
     assert GAVE_UP not in log_after(n2, starts[1])
+
+
+@pytest.mark.needs(prerequisites.fuse_resend)
+def test_crashes_during_the_wait_neither_prolong_it_nor_cost_the_mount(ring):
+    n1 = ring[1]
+    save(n1, "user.cfg", "alice")
+    for node in ring.nodes:
+        node.suspend_service()
+    n1.start_service()
+    edit = n1.spawn("bash", "-ec", ADD_USER)
+    await_waiting(n1, *ring.nodes[1:])
+    report = n1.cfsgate("status", check=False).stdout
+    assert "waiting up to 10 s" in report and edit.alive(), report
+
+    for _ in range(4):
+        # A process would have to live for 10 s to end a wait of its own.
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            edit.wait(6)
+            break
+        n1.crash_service()
+        n1.start_service()
+    assert not edit.alive() and edit.wait() == 0, n1.log("daemon")
+    assert content(n1, "user.cfg") == "alice bob\n"
 
 
 # --- Calls that are sent again ---
