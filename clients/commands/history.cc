@@ -159,9 +159,10 @@ const DeclaredCommand kHistoryCommand({
     .summary = "List edits, newest first",
     .description =
         "Prints the version, time, node and author of each edit at or below PATH, with a line for "
-        "each file. An edit is everything that one command, task or save in an editor did. HA "
-        "status, locks and temporary files are omitted. Without PATH, -p hides the contents of "
-        "credentials. With --state, it also reads a stopped store. "
+        "each file. An edit groups the changes of one command, task or save in an editor; a "
+        "command that pauses can appear as several. HA status, locks and temporary files are "
+        "omitted. Without PATH, -p hides the contents of credentials. With --state, it also reads "
+        "a stopped store. "
         "To erase a secret, see cfsgate help history purge.",
     .examples = {"cfsgate history", "cfsgate history -p storage.cfg",
                  "cfsgate history --guest 100 --since yesterday"},

@@ -38,7 +38,7 @@ constexpr Option kChangesMax{
 
 constexpr Option kWatchSaves{
     .name = "saves",
-    .help = "report edits as cfsgate history lists them, instead of journal records"};
+    .help = "report edits instead of journal records; cfsgate history may merge some of them"};
 constexpr Option kWatchPatch{
     .name = "patch,p",
     .help = "with --saves, include the differences, hiding what git-export hides"};

@@ -47,7 +47,8 @@ const DeclaredCommand kClusterVotesCommand({
     .name = "cluster votes",
     .operands = "NODE VOTES",
     .summary = "Change a node's number of votes",
-    .description = "Updates corosync.conf on all members. Refused while a QDevice is configured.",
+    .description =
+        "Updates corosync.conf on all members. Refused with a QDevice, unless it uses lms.",
     .examples = {"cfsgate cluster votes n1 2"},
     .options = change_options({kWhenThere}),
     .run = on_this_host<run_cluster_votes>,
