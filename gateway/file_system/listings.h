@@ -21,7 +21,7 @@
 #include <string_view>
 
 #include "store/base/mutex.h"
-#include "store/tree/read_view.h"
+#include "store/store.h"
 
 namespace cfsgate::gateway {
 
