@@ -214,6 +214,8 @@ TEST_F(FileSystemTest, ListingsGoOnWhileOthersComeAndGo) {
         for (int i = 0; i < 12; ++i) EXPECT_EQ(names.count("stay" + std::to_string(i)), 1U) << page;
         EXPECT_EQ(names.count("."), 1U);
         EXPECT_EQ(names.count(".."), 1U);
+        // A name that came during the listing need not be in it.
+        for (int i = 0; i < 5; ++i) names.emplace("guest" + std::to_string(i));
         for (const std::string& name : names) {
             if (name[0] != '.') unlink(d, name).has_value();
         }

@@ -150,6 +150,7 @@ TEST_F(ServerListingTest, TheEndAloneFits) {
 
 TEST_F(ServerListingTest, NamesThatComeAndGoLeaveTheOthersListedOnce) {
     for (const bool plus : {false, true}) {
+        const std::vector<std::string> before = readdir("many", 0, 65536).names;
         std::vector<std::string> listed;
         std::uint64_t cookie = 0;
         for (int round = 0;; ++round) {
@@ -171,7 +172,11 @@ TEST_F(ServerListingTest, NamesThatComeAndGoLeaveTheOthersListedOnce) {
         for (const std::string& name : listed) ++times[name];
         for (const auto& [name, count] : times) EXPECT_EQ(count, 1) << name;
         const Part now = readdir("many", 0, 65536);
-        for (const std::string& name : now.names) EXPECT_EQ(times[name], 1) << name;
+        for (const std::string& name : now.names) {
+            // A name that came during the listing need not be in it.
+            if (std::count(before.begin(), before.end(), name) == 0) continue;
+            EXPECT_EQ(times[name], 1) << name;
+        }
     }
 }
 
