@@ -220,7 +220,7 @@ void ClusterNode::view_changed() {
     log_missing(present, logged_members_, corosync_config_, "joined", log_);
     log_missing(logged_members_, present, corosync_config_, "left", log_);
     logged_members_ = present;
-    shown_.on_view();
+    shown_.on_view(present);
     activity_.on_view();
     majority_.gate().suspend();
     if (options_.ack == Ack::Rotation) consider_quorum();

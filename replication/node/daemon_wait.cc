@@ -8,6 +8,8 @@ namespace cfsgate::replication {
 namespace {
 
 constexpr std::chrono::seconds kPromptRestart{5};
+/// How long a wait that is over prevents a new one: as long as the HA watchdog runs.
+constexpr std::chrono::seconds kRespite{60};
 
 std::string listed_ids(const std::vector<NodeId>& nodes) {
     std::string text;
@@ -28,7 +30,12 @@ bool DaemonWait::must_wait(const std::vector<NodeId>& members, SteadyTime now) {
     awaited_.clear();
     if (has_enough(members)) return false;
     std::vector<NodeId> missing = quorum_.without_daemon(members);
-    if (!deadline_) {
+    const auto is_late = [this](NodeId node) { return std::ranges::count(late_, node) > 0; };
+    if (now < late_since_ + kRespite && std::ranges::all_of(missing, is_late)) {
+        needed_ = Needed::Nobody;
+        return false;
+    }
+    if (!deadline_ || now >= *deadline_ + kRespite) {
         deadline_ = now + kWaitForDaemons;
         log_->info("waiting for other daemons: up to {} s for node IDs {}", kWaitForDaemons.count(),
                    listed_ids(missing));
@@ -39,11 +46,14 @@ bool DaemonWait::must_wait(const std::vector<NodeId>& members, SteadyTime now) {
     }
     log_->warn("serving without other daemons: node IDs {} have not joined within {} s",
                listed_ids(missing), kWaitForDaemons.count());
+    late_ = std::move(missing);
+    late_since_ = now;
     needed_ = Needed::Nobody;
     return false;
 }
 
-void DaemonWait::on_view() {
+void DaemonWait::on_view(const std::vector<NodeId>& members) {
+    std::erase_if(late_, [&](NodeId node) { return std::ranges::count(members, node) > 0; });
     has_serving_member_ = false;
     awaited_.clear();
 }
@@ -70,8 +80,7 @@ void DaemonWait::restore(const KeptWait& kept, SteadyTime now) {
 
 void DaemonWait::rearm(Needed needed) {
     needed_ = std::max(needed_, needed);
-    deadline_.reset();
-    on_view();
+    on_view({});
 }
 
 }  // namespace cfsgate::replication

@@ -10,12 +10,15 @@
 //
 // The wait ends after kWaitForDaemons, because a daemon may never return. It also ends when a change
 // is delivered: its sender already serves, and this node has synced with it. A node that shows
-// quorum never waits, so a lone daemon keeps saving and renewing its locks. A prompt restart
-// continues the wait. If each restart began a new one, repeated restarts would block /etc/pve and the
-// HA locks indefinitely.
+// quorum never waits, so a lone daemon keeps saving and renewing its locks.
 //
-// Restarting each daemon, in any order, thus displaces no acknowledged save, provided that each is back
-// within kWaitForDaemons. tests/model/restarts.py checks that.
+// Restarting each daemon once, in any order, thus displaces no acknowledged save, provided that each is
+// back within kWaitForDaemons. tests/model/restarts.py checks that.
+//
+// Repeated faults must not keep the HA services from their locks until the watchdog fires. A wait
+// therefore continues through a prompt restart and through losses of quorum or corosync. For a minute
+// after it has timed out, the daemons that are still missing start no new wait. Shown quorum is no
+// proof that a lock was renewed: corosync takes seconds to notice that a link has failed.
 #pragma once
 
 #include <chrono>
@@ -51,10 +54,8 @@ public:
 
     void on_change_delivered() { has_serving_member_ = true; }
     /// A change of an earlier view proves nothing, because the group may have been partitioned since.
-    void on_view();
+    void on_view(const std::vector<NodeId>& members);
     void on_quorum_shown();
-    /// Only the loss of a quorum that was shown starts a new wait. Otherwise a flapping link would
-    /// keep the HA services from their locks indefinitely.
     void on_shown_quorum_lost();
     void on_corosync_lost();
 
@@ -76,6 +77,8 @@ private:
     std::optional<SteadyTime> deadline_;
     bool has_serving_member_ = false;
     std::vector<NodeId> awaited_;
+    std::vector<NodeId> late_;  ///< missing ever since a wait for them timed out
+    SteadyTime late_since_{};
 };
 
 }  // namespace cfsgate::replication

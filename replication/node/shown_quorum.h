@@ -68,10 +68,10 @@ public:
 
     void on_change_delivered() { wait_.on_change_delivered(); }
     /// A barrier from before a view proves nothing, and may have been dropped.
-    void on_view() {
+    void on_view(const std::vector<NodeId>& members) {
         awaited_.reset();
         is_announced_ = false;
-        wait_.on_view();
+        wait_.on_view(members);
     }
     void on_ring() { is_announced_ = false; }
     void on_quorum_lost() {

@@ -51,18 +51,18 @@ TEST_F(DaemonWaitTest, TheTimeRunsFromTheFirstWaitThroughAllViews) {
     now += std::chrono::hours(1);
     EXPECT_TRUE(waits_with({1}));
     now += kWaitForDaemons - std::chrono::milliseconds(1);
-    wait.on_view();
+    wait.on_view(nodes({1}));
     EXPECT_TRUE(waits_with({1, 2}));
     now += std::chrono::milliseconds(1);
     EXPECT_FALSE(waits_with({1, 2}));
-    wait.on_view();
+    wait.on_view(nodes({1}));
     EXPECT_FALSE(waits_with({1}));
 }
 
 TEST_F(DaemonWaitTest, OnlyAChangeOfThePresentViewEndsTheWait) {
     wait.on_change_delivered();
     EXPECT_FALSE(waits_with({1, 2}));
-    wait.on_view();
+    wait.on_view(nodes({1}));
     EXPECT_TRUE(waits_with({1}));
 }
 
@@ -85,6 +85,35 @@ TEST_F(DaemonWaitTest, TheLossOfCorosyncCountsAsAStart) {
     now += std::chrono::hours(1);
     wait.on_corosync_lost();
     EXPECT_TRUE(waits_with({1, 2}));
+}
+
+TEST_F(DaemonWaitTest, TheWaitContinuesThroughLossesOfCorosync) {
+    EXPECT_TRUE(waits_with({1}));
+    now += kWaitForDaemons;
+    wait.on_corosync_lost();
+    EXPECT_FALSE(waits_with({1}));
+}
+
+TEST_F(DaemonWaitTest, LateDaemonsAreAwaitedAgainOnlyAfterAMinuteOrTheirReturn) {
+    const auto waits_after_a_flap = [this] {
+        wait.on_quorum_shown();
+        wait.on_shown_quorum_lost();
+        return waits_with({1});
+    };
+    const auto time_out = [this] {
+        now += kWaitForDaemons;
+        EXPECT_FALSE(waits_with({1}));
+    };
+    EXPECT_TRUE(waits_with({1}));
+    time_out();
+    now += std::chrono::seconds(59);
+    EXPECT_FALSE(waits_after_a_flap());
+    now += std::chrono::seconds(1);
+    EXPECT_TRUE(waits_after_a_flap());
+
+    time_out();
+    wait.on_view(nodes({1, 2}));
+    EXPECT_TRUE(waits_after_a_flap());
 }
 
 TEST_F(DaemonWaitTest, OnlyAPromptRestartContinuesTheWait) {
