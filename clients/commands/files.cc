@@ -5,6 +5,7 @@
 #include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/offline_store.h"
+#include "clients/instance/status_client.h"
 #include "clients/instance/tree_path.h"
 #include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
@@ -39,8 +40,17 @@ bool is_truncated(const Arguments& arguments, const std::string& path, const std
     return !entries.empty() && entries.front().size > content->size();
 }
 
+/// A put would wait for the cluster, and then replace a newer file with an edit of the outdated one.
+void await_cluster(const std::string& control) {
+    const auto status = ask_status(control).status;
+    if (!status || !status->cluster || !status->cluster->awaits_sync) return;
+    if (!ask(control, requests::Sync{}).response)
+        report({kOk, "warning: this node is not in sync, so the file may be outdated"});
+}
+
 Result<int> run_cat(const Arguments& arguments) {
     const std::string path = tree_path(arguments, arguments.operands[0]);
+    await_cluster(arguments.control);
     const auto answer = ask_store(arguments, requests::Get{path});
     if (!answer.response && answer.error.name == "NotFound" &&
         !split_position(arguments.operands[0]).position.empty()) {

@@ -174,6 +174,39 @@ def test_crashes_during_the_wait_neither_prolong_it_nor_cost_the_mount(ring):
     assert content(n1, "user.cfg") == "alice bob\n"
 
 
+def test_a_flapping_link_causes_only_one_wait_for_a_stopped_daemon(ring):
+    n1, n2, n3 = ring.nodes
+    n2.suspend_service()
+    n3.suspend_service()
+    await_group(n1)
+    start = log_end(n1)
+    for text in ("alice", "bob"):
+        ring.partition([1], [2, 3])
+        cfs.wait_for(lambda: not cluster_status(n1)["quorate"], "n1 has lost quorum", 30, every=0.1)
+        ring.heal()
+        cfs.wait_for(lambda: cluster_status(n1)["quorate"], "n1 shows quorum", 60, every=0.1)
+        save(n1, "user.cfg", text)
+    assert log_after(n1, start).count(WAITED) == 1
+
+
+def test_cat_waits_for_the_cluster_as_put_does(ring):
+    n1, n2, n3 = ring.nodes
+    save(n1, "user.cfg", "root")
+    n1.suspend_service()
+    await_group(n2, n3)
+    save(n2, "user.cfg", "root alice")
+    n2.suspend_service()
+    n3.suspend_service()
+
+    n1.start_service()
+    await_waiting(n1, n2, n3)
+    cat = n1.spawn(cfs.program("cfsgate"), "cat", "user.cfg")
+    cfs.wait_for(lambda: not cat.alive() or cluster_status(n1)["held"], "cat waits", 30, every=0.05)
+    n2.start_service()
+    n3.start_service()
+    assert cat.wait(30) == 0 and "root alice" in n1.log("spawn")
+
+
 # --- Calls that are sent again ---
 
 @pytest.mark.needs(prerequisites.fuse_resend)
