@@ -14,7 +14,7 @@ namespace cfsgate::gateway::daemon {
 namespace {
 
 constexpr int kLinksMax = 8;
-constexpr int kPutTriesMax = 8;
+constexpr int kTriesMax = 8;
 const Caller kRoot{.door = store::Door::Command};
 
 /// The same result, with the path in front of its error.
@@ -99,14 +99,22 @@ std::string TreeAccess::stored_path(const std::string& path) const {
 }
 
 Result<std::string> TreeAccess::get(const std::string& path) const {
-    const Attributes entry = CFSGATE_TRY(find(path));
-    if (entry.kind == FileKind::Directory) {
-        return fail(Errno::IsDirectory, path + ": is a directory");
+    const auto get_once = [&]() -> Result<std::string> {
+        const Attributes entry = CFSGATE_TRY(find(path));
+        if (entry.kind == FileKind::Directory) {
+            return fail(Errno::IsDirectory, path + ": is a directory");
+        }
+        const std::shared_ptr<OpenFile> file =
+            CFSGATE_TRY(about(path, files_.open(kRoot, entry.id, {.read = true, .write = false})));
+        // Virtual files such as .vmlist can exceed the size limit of stored files.
+        return about(path, files_.read(*file, 0, std::string::npos));
+    };
+    // A save by rename can replace the file between the lookup and the open.
+    for (int tries = 1;; ++tries) {
+        auto content = get_once();
+        if (content || content.error().code != Errno::StaleHandle || tries == kTriesMax)
+            return content;
     }
-    const std::shared_ptr<OpenFile> file =
-        CFSGATE_TRY(about(path, files_.open(kRoot, entry.id, {.read = true, .write = false})));
-    // Virtual files such as .vmlist can exceed the size limit of stored files.
-    return about(path, files_.read(*file, 0, std::string::npos));
 }
 
 Result<std::shared_ptr<OpenFile>> TreeAccess::open_for_put(const Place& place,
@@ -150,7 +158,7 @@ Status TreeAccess::put(const std::string& path, std::string content, const std::
     }
     // The file may be replaced or removed at any moment; then the name means another one.
     Status status;
-    for (int tries = 0; tries < kPutTriesMax; ++tries) {
+    for (int tries = 0; tries < kTriesMax; ++tries) {
         status = put_once(path, content, stop);
         if (status || status.error().code != Errno::StaleHandle) return status;
     }
