@@ -66,6 +66,7 @@ add_library(cfsgate_replication STATIC
   node/own_cluster.cc
   node/quorum.cc
   node/rotation_gate.cc
+  node/run_file.cc
   node/values_group.cc
   node/wait_file.cc)
 target_link_libraries(cfsgate_replication 

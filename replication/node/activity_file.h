@@ -6,6 +6,7 @@
 #include <string>
 
 #include "replication/node/activity_record.h"
+#include "replication/node/run_file.h"
 #include "store/base/log.h"
 
 namespace cfsgate::replication {
@@ -20,11 +21,8 @@ public:
     void update();
 
 private:
-    const std::string path_;
+    RunFile file_;
     ActivityRecord& record_;
-    const Logger log_;
-    bool may_exist_ = true;
-    bool has_failed_ = false;
 };
 
 }  // namespace cfsgate::replication

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "replication/node/daemon_wait.h"
+#include "replication/node/run_file.h"
 #include "store/base/log.h"
 
 namespace cfsgate::replication {
@@ -24,11 +25,8 @@ public:
     void update(SteadyTime now);
 
 private:
-    const std::string path_;
+    RunFile file_;
     const DaemonWait& wait_;
-    const Logger log_;
-    bool may_exist_ = true;
-    bool has_failed_ = false;
 };
 
 }  // namespace cfsgate::replication
