@@ -44,8 +44,9 @@ bool is_truncated(const Arguments& arguments, const std::string& path, const std
 void await_cluster(const std::string& control) {
     const auto status = ask_status(control).status;
     if (!status || !status->cluster || !status->cluster->awaits_sync) return;
-    if (!ask(control, requests::Sync{}).response)
-        report({kOk, "warning: this node is not in sync, so the file may be outdated"});
+    if (ask(control, requests::Sync{}).response) return;
+    report({kOk,
+            "warning: this node is not in sync, so the file may be outdated; see cfsgate status"});
 }
 
 Result<int> run_cat(const Arguments& arguments) {

@@ -32,6 +32,9 @@ bool DaemonWait::must_wait(const std::vector<NodeId>& members, SteadyTime now) {
     std::vector<NodeId> missing = quorum_.without_daemon(members);
     const auto is_late = [this](NodeId node) { return std::ranges::count(late_, node) > 0; };
     if (now < late_since_ + kRespite && std::ranges::all_of(missing, is_late)) {
+        log_->warn(
+            "serving without other daemons: node IDs {} are still missing since the last wait",
+            listed_ids(missing));
         needed_ = Needed::Nobody;
         return false;
     }
