@@ -69,6 +69,17 @@ def await_waiting(node, *awaited):
     cfs.wait_for(is_waiting, f"{node.name} is {reason}", 30, every=0.05)
 
 
+def return_first_without_alice(n1, n2, n3):
+    """Leaves only n1 running. It has missed the last save."""
+    save(n1, "user.cfg", "root")
+    n1.suspend_service()
+    await_group(n2, n3)
+    save(n2, "user.cfg", "root alice")
+    n2.suspend_service()
+    n3.suspend_service()
+    n1.start_service()
+
+
 def assert_no_fork(ring):
     await_group(*ring.nodes)
     assert not any(cluster_status(node)["forks"] for node in ring.nodes)
@@ -78,14 +89,7 @@ def assert_no_fork(ring):
 
 def test_the_first_daemon_to_return_holds_locks_until_it_has_the_last_save(ring):
     n1, n2, n3 = ring.nodes
-    save(n1, "user.cfg", "root")
-    n1.suspend_service()
-    await_group(n2, n3)
-    save(n2, "user.cfg", "root alice")
-    n2.suspend_service()
-    n3.suspend_service()
-
-    n1.start_service()
+    return_first_without_alice(n1, n2, n3)
     edit = n1.spawn("bash", "-ec", ADD_USER)
     await_waiting(n1, n2, n3)
     n2.start_service()
@@ -191,14 +195,7 @@ def test_a_flapping_link_causes_only_one_wait_for_a_stopped_daemon(ring):
 
 def test_cat_waits_for_the_cluster_as_put_does(ring):
     n1, n2, n3 = ring.nodes
-    save(n1, "user.cfg", "root")
-    n1.suspend_service()
-    await_group(n2, n3)
-    save(n2, "user.cfg", "root alice")
-    n2.suspend_service()
-    n3.suspend_service()
-
-    n1.start_service()
+    return_first_without_alice(n1, n2, n3)
     await_waiting(n1, n2, n3)
     cat = n1.spawn(cfs.program("cfsgate"), "cat", "user.cfg")
     cfs.wait_for(lambda: not cat.alive() or cluster_status(n1)["held"], "cat waits", 30, every=0.05)

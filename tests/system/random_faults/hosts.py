@@ -9,7 +9,7 @@ import signal
 import time
 
 import cfs
-from harness import packaged, power_cuts
+from harness import packaged, power_cuts, services
 from random_faults import client
 from random_faults.expected import Absence, Manner
 
@@ -22,10 +22,9 @@ def each(action, nodes):
         list(pool.map(action, nodes))
 
 
-class Node(power_cuts.Node):
+class Node(services.Node, power_cuts.Node):
     program = None  # cfsgated or pmxcfs
     client = None
-    keeper = None
     absence = None  # the latest
 
     @property
@@ -39,13 +38,7 @@ class Node(power_cuts.Node):
     def start_service(self):
         if self.is_cfsgate:
             packaged.configure(self, packaged.known_to(self.program))
-        self.keeper = self.keeper or cfs.Keeper(f"{self.directory}/notify")
-        environment = dict(os.environ)
-        command, kept = self.keeper.pass_to([self.program, "-f"], environment)
-        if not kept and self.mounted():
-            self.exec("umount", "-l", self.mount, check=True)
-        self.daemon = self.spawn(*command, log="daemon", env=environment, pass_fds=kept)
-        self.wait_mounted(SECONDS)
+        super().start_service(self.program, "-f")
 
     def check_alive(self):
         assert self.daemon.alive(), f"the daemon of {self.name} has ended by itself"
@@ -130,16 +123,6 @@ class Node(power_cuts.Node):
         self.client = None
         self._stop_service(signal.SIGTERM)
         self.kill()
-
-    def drop_descriptors(self):
-        """A process that waits for the mount cannot die while they are kept."""
-        keeper, self.keeper = self.keeper, None
-        if keeper:
-            keeper.close()
-
-    def kill(self):
-        self.drop_descriptors()
-        super().kill()
 
     def can_write(self):
         """Also a read barrier, and one that pmxcfs has too."""
