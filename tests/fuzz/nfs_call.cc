@@ -130,7 +130,7 @@ void run(const fuzz::SmallTree& tree, const Call& call) {
     expect(!std::holds_alternative<UnknownProcedure>(answer), "every procedure is there");
     if (const auto* reply = std::get_if<Reply>(&answer)) check_reply(call, *reply);
     if (const auto* change = std::get_if<DeferredCall>(&answer)) {
-        check_reply(call, {change->later(), {}, NFS3ERR_JUKEBOX});
+        check_reply(call, {change->failure(NFS3ERR_JUKEBOX), {}, NFS3ERR_JUKEBOX});
         check_reply(call, outcome_of(*change));
     }
     expect(may_change(call.caller) || tree.version() == before, "nobody but root changes the tree");
