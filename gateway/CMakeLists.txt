@@ -7,6 +7,7 @@ add_library(cfsgate_gateway STATIC
   file_system/file_system.cc
   file_system/file_system_content.cc
   file_system/file_system_names.cc
+  file_system/file_system_open.cc
   file_system/ha_reserve.cc
   file_system/kept_texts.cc
   file_system/listings.cc
@@ -18,6 +19,7 @@ add_library(cfsgate_gateway STATIC
   file_system/origins.cc
   file_system/process_texts.cc
   file_system/removed_files.cc
+  file_system/reused_numbers.cc
   file_system/stored_files.cc
   file_system/submissions.cc
   file_system/virtual_files.cc)
@@ -26,21 +28,23 @@ target_link_libraries(cfsgate_gateway PUBLIC cfsgate_replication)
 # The FUSE adapter.
 add_library(cfsgate_fuse STATIC
   fuse/adapter.cc
-  fuse/bound_files.cc
+  fuse/cached_content.cc
   fuse/connection.cc
   fuse/early_readers.cc
   fuse/file_locks.cc
   fuse/file_operations.cc
   fuse/held_truncations.cc
-  fuse/kernel_cache.cc
   fuse/locks.cc
   fuse/mount.cc
   fuse/mount_memory.cc
+  fuse/nodes.cc
+  fuse/open_retries.cc
   fuse/operations.cc
   fuse/pending_signals.cc
   fuse/repeats.cc
   fuse/reply.cc
   fuse/request_loop.cc
+  fuse/targets.cc
   fuse/translate.cc)
 target_link_libraries(cfsgate_fuse PUBLIC cfsgate_gateway PRIVATE PkgConfig::FUSE3)
 

@@ -317,6 +317,10 @@ Result<TakeoverReport> StoreImpl::perform(const Takeover& takeover) {
         if (report.has_lost_configuration && !is_only_behind(takeover, *before, plan, report))
             report.snapshot = CFSGATE_TRY(past_.keep_tree(report.diverged));
         CFSGATE_TRY(observe_takeover(*before, plan, removal_observer_));
+        if (takeover_observer_) {
+            takeover_observer_({Sequence(journal_->appended().value() + 1), before->head().version,
+                                plan.head.version, report.changes});
+        }
         report.sequence = journal_->add(std::move(record));
         CFSGATE_TRY(publish(std::move(tree), report.sequence, inodes, true));
         if (past_.note_removals(std::move(published)) || report.snapshot) maintenance_.wake();

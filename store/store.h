@@ -124,6 +124,9 @@ public:
     /// transaction and before the change is published. Set once, before the first batch.
     using RemovalObserver = store::RemovalObserver;
     virtual void observe_removals(RemovalObserver observer) = 0;
+    /// The same for a takeover as a whole, after its removals.
+    using TakeoverObserver = std::function<void(const ImminentTakeover&)>;
+    virtual void observe_takeovers(TakeoverObserver observer) = 0;
 
     /// Sees the tree right after a change, in its transaction. What it returns is kept in the
     /// journal record of the change, on this node alone, unless it is empty. Must not block.

@@ -24,7 +24,6 @@
 #include "gateway/daemon/startup/database.h"
 #include "gateway/daemon/store_component.h"
 #include "gateway/membership/membership.h"
-#include "gateway/nfs/handle_generations.h"
 #include "store/base/clock.h"
 #include "store/base/contain.h"
 #include "store/base/directories.h"
@@ -219,13 +218,6 @@ Status Daemon::start_components(Database& database) {
     const Version first_version = CFSGATE_TRY(database.store().read())->head().version;
     core_ = &components_.add<FileSystemComponent>(database, options_, node_, logging_);
     CFSGATE_TRY(core_->start());
-    options_.nfs.generations = std::make_shared<nfs::HandleGenerations>(
-        std::filesystem::path(options_.control).replace_filename("nfs-handles"), core_->files(),
-        first_version, logging_.part("nfs"));
-    core_->files().add_invalidation_sink(
-        [generations = options_.nfs.generations](const auto& changes) {
-            generations->changed(changes);
-        });
     components_.add<AuditLogComponent>(*core_, options_, node_.name, logging_.part("history"),
                                        [this] { return handover_.state().keeps_mount(); });
     CFSGATE_TRY(stop_if_asked());
@@ -242,8 +234,7 @@ Status Daemon::start_components(Database& database) {
     components_.on_stop("the sequencer", [this] { core_->sequencer().stop(); });
     const auto mount = [&]() -> Status {
         phase_ = "mounting";
-        CFSGATE_TRY(
-            handover_.mount(core_->files(), first_version, options_.nfs.generations, prober_));
+        CFSGATE_TRY(handover_.mount(core_->files(), first_version, prober_));
         if (has_mount(options_)) options_.mount_point = handover_.mount_point();
         return {};
     };

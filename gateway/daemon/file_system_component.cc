@@ -63,6 +63,8 @@ Status FileSystemComponent::start(std::unique_ptr<replication::Sequencer> sequen
     options.deadline = options_.deadline;
     options.start_time =
         next_start_time(node_.start_time, {options_.run_directory, options_.state_directory}, log_);
+    options.generations_file =
+        std::filesystem::path(options_.control).replace_filename("nfs-handles");
     options.debug_enabled = [this] { return logging_.debug(); };
     options.set_debug = [this](bool on) { logging_.set_debug(on); };
     options.cluster = [this]() -> std::optional<replication::ClusterStatus> {

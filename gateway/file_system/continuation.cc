@@ -21,10 +21,18 @@ std::shared_ptr<OpenFile> Continuation::reopen(const Caller& caller, FileId id,
     if (mode.write) file->origin_ = files_.origins_->of(caller);
     file->remember(files_.store_.journal_status().appended);
     const auto attributes = files_.attributes(id);
-    if (!attributes) return file;  // removed, and its content is lost: its users get ESTALE
+    // Its content is lost, or the store was rolled back. The number may come back with another file.
+    file->was_reused_ = !attributes || to_inode(id).value() > version().value();
+    if (!attributes) return file;
     file->opened_version_ = attributes->version;
     file->opened_size_ = attributes->size;
     return file;
+}
+
+void Continuation::restore_displacement(OpenFile& file, bool is_reused) const {
+    file.was_displaced_ = true;
+    // Release 0.4.0 does not tell a reuse from a removal.
+    if (is_reused || files_.attributes(Caller(), file.id())) file.was_reused_ = true;
 }
 
 void Continuation::keep_removed_files(RemovedFileKeeper* keeper) const {
@@ -32,6 +40,8 @@ void Continuation::keep_removed_files(RemovedFileKeeper* keeper) const {
 }
 
 void Continuation::restore_removed_file(RemovedFile file) const {
+    // The process can have ended before the removal was committed.
+    if (files_.attributes(Caller(), file.attributes.id)) return;
     const InodeNumber inode = to_inode(file.attributes.id);
     files_.open_files_->pin(inode, std::move(file));
 }

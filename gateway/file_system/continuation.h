@@ -27,7 +27,7 @@ public:
     /// durable whatever was applied before.
     std::shared_ptr<OpenFile> reopen(const Caller& caller, FileId id, OpenMode mode) const;
     /// For a file that was displaced in the previous process. Call it before the file is used.
-    static void restore_displacement(OpenFile& file) { file.displacements_.reset(); }
+    void restore_displacement(OpenFile& file, bool is_reused) const;
     /// Borrows it: told of removed files that are open. Null: nobody any more.
     void keep_removed_files(RemovedFileKeeper* keeper) const;
     /// One that was open. Before its reopen().

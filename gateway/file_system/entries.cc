@@ -31,7 +31,8 @@ Attributes Entries::with_mode(const Inode& inode, std::uint32_t mode) const {
     attributes.gid = access_.group();
     attributes.nlink = inode.is_directory() ? 2 : 1;
     attributes.size = inode.size;
-    attributes.blocks = blocks_of(inode.size);
+    // With fewer, cp takes the file for sparse, and cuts or pads its copy to a size that it saw earlier.
+    attributes.blocks = blocks_of(inode.size) * (limits::kBlockBytes / kStatBlockBytes);
     // The root's time is that of the last change anywhere; it has always been shown as 0.
     attributes.mtime = inode.number == kRootInode ? 0 : inode.mtime;
     attributes.version = inode.number == kRootInode ? Version() : inode.version;
@@ -90,14 +91,21 @@ Result<Attributes> Entries::attributes(FileId id) const {
 Result<Attributes> Entries::attributes(const Caller& caller, FileId id) const {
     if (const auto entry = to_virtual(id)) return attributes(*entry);
     const auto view = CFSGATE_TRY(store_.read());
-    const Inode inode = CFSGATE_TRY(living(*view, id));
+    const Inode inode = CFSGATE_TRY(living(caller, *view, id));
     CFSGATE_TRY(may_see(caller, *view, inode));
     return attributes(*view, inode);
 }
 
 // --- Who may come there ---
 
-Result<Inode> Entries::living(const store::ReadView& view, FileId id) {
+Status Entries::check_number(std::optional<Sequence> as_of, const store::ReadView& view,
+                             FileId id) const {
+    if (!as_of || !reused_.is_reused(id, *as_of, view.journal())) return {};
+    return fail(Errno::StaleHandle);
+}
+
+Result<Inode> Entries::living(const Caller& caller, const store::ReadView& view, FileId id) const {
+    CFSGATE_TRY(check_number(caller.as_of, view, id));
     auto inode = view.inode(to_inode(id));
     if (!inode && inode.error().code == Errno::NotFound) return fail(Errno::StaleHandle);
     return inode;
@@ -105,7 +113,7 @@ Result<Inode> Entries::living(const store::ReadView& view, FileId id) {
 
 Result<Inode> Entries::living_file(const Caller& caller, const store::ReadView& view,
                                    FileId id) const {
-    Inode inode = CFSGATE_TRY(living(view, id));
+    Inode inode = CFSGATE_TRY(living(caller, view, id));
     CFSGATE_TRY(may_see(caller, view, inode));
     if (inode.is_directory()) return fail(Errno::IsDirectory);
     return inode;
@@ -114,6 +122,7 @@ Result<Inode> Entries::living_file(const Caller& caller, const store::ReadView& 
 Result<Inode> Entries::directory(const Caller& caller, const store::ReadView& view,
                                  FileId id) const {
     if (to_virtual(id)) return fail(Errno::NotDirectory);
+    CFSGATE_TRY(check_number(caller.as_of, view, id));
     Inode inode = CFSGATE_TRY(view.inode(to_inode(id)));
     if (inode.is_directory()) return inode;
     CFSGATE_TRY(may_see(caller, view, inode));

@@ -7,6 +7,7 @@
 #include "gateway/file_system/access.h"
 #include "gateway/file_system/listings.h"
 #include "gateway/file_system/open_files.h"
+#include "gateway/file_system/reused_numbers.h"
 #include "gateway/file_system/types.h"
 #include "gateway/file_system/virtual_files.h"
 #include "store/store.h"
@@ -18,8 +19,12 @@ class Entries {
 public:
     /// Borrows all.
     Entries(const store::Store& store, const AccessRules& access, const VirtualFiles& virtual_files,
-            const OpenFiles& open_files)
-        : store_(store), access_(access), virtual_files_(virtual_files), open_files_(open_files) {}
+            const OpenFiles& open_files, const ReusedNumbers& reused)
+        : store_(store),
+          access_(access),
+          virtual_files_(virtual_files),
+          open_files_(open_files),
+          reused_(reused) {}
 
     // --- Attributes ---
 
@@ -42,11 +47,14 @@ public:
 
     // --- Who may come there ---
 
+    /// Whether the number means the same in this tree as it did at `as_of`. Errors: StaleHandle.
+    Status check_number(std::optional<Sequence> as_of, const store::ReadView& view,
+                        FileId id) const;
     /// An entry that is there. Errors: StaleHandle.
-    static Result<Inode> living(const store::ReadView& view, FileId id);
+    Result<Inode> living(const Caller& caller, const store::ReadView& view, FileId id) const;
     /// A file that the caller could find by its name. Errors: StaleHandle, NoAccess, IsDirectory.
     Result<Inode> living_file(const Caller& caller, const store::ReadView& view, FileId id) const;
-    /// A directory. Errors: NotFound; NotDirectory; NoAccess, where the caller may not even know that it is
+    /// A directory. Errors: NotFound; StaleHandle; NotDirectory; NoAccess, where the caller may not even know that it is
     /// none.
     Result<Inode> directory(const Caller& caller, const store::ReadView& view, FileId id) const;
     /// Whether the caller could find the entry by its name. Errors: NoAccess.
@@ -64,6 +72,7 @@ private:
     const AccessRules& access_;
     const VirtualFiles& virtual_files_;
     const OpenFiles& open_files_;
+    const ReusedNumbers& reused_;
     Listings listings_;
 };
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Construction and reading. Changes: file_system_names.cc, file_system_content.cc.
+// Construction and reading. Open files: file_system_open.cc. Changes: file_system_names.cc, file_system_content.cc.
 #include "gateway/file_system/file_system.h"
 
 #include <sys/stat.h>
@@ -41,6 +41,7 @@ FileSystem::FileSystem(store::Store& store, replication::Sequencer& sequencer,
       options_(std::move(options)),
       log_(std::move(log)),
       access_(std::make_unique<AccessRules>(options_.www_data, sequencer, options_.chmod_policy)),
+      numbers_(std::make_shared<ReusedNumbers>(store, options_.generations_file, log_)),
       open_files_(std::make_shared<OpenFiles>()),
       quota_(std::make_shared<OpenQuota>()),
       locks_(std::make_unique<LockTable>()),
@@ -51,13 +52,14 @@ FileSystem::FileSystem(store::Store& store, replication::Sequencer& sequencer,
                                                    options_.node_name, "", options_.clock)),
       virtual_files_(std::make_unique<VirtualFiles>(
           store, own_values_ ? *own_values_ : *options_.values, options_)),
-      entries_(std::make_unique<Entries>(store, *access_, *virtual_files_, *open_files_)),
+      entries_(
+          std::make_unique<Entries>(store, *access_, *virtual_files_, *open_files_, *numbers_)),
       submissions_(std::make_unique<Submissions>(store, sequencer, *access_, *entries_, options_)),
       deadlines_(std::make_unique<Deadlines>(options_.deadline)),
       origins_(std::make_unique<Origins>()),
       times_(std::make_shared<OperationTimes>()),
-      orders_(
-          std::make_unique<Orders>(store, sequencer, *entries_, *deadlines_, *origins_, *times_)) {
+      orders_(std::make_unique<Orders>(store, sequencer, *entries_, *open_files_, *deadlines_,
+                                       *origins_, *times_)) {
     store_.observe_removals([this](const Inode& inode, std::string_view content,
                                    store::RemovedBy by) {
         // The parent is still there as published, and so is the path.
@@ -67,10 +69,18 @@ FileSystem::FileSystem(store::Store& store, replication::Sequencer& sequencer,
                                         std::string(content), path ? *path : "",
                                         by == store::RemovedBy::StateTransfer});
     });
+    store_.observe_takeovers([this](const store::ImminentTakeover& takeover) {
+        numbers_->record(takeover);
+        const auto is_reused = [&](FileId id) {
+            return numbers_->is_reused(id, Sequence(takeover.sequence.value() - 1));
+        };
+        open_files_->drop_removed(is_reused);
+        locks_->release_files(is_reused);
+        for (const auto& sink : transfer_sinks_) sink();
+    });
     sequencer_.observe_changes([this](const std::vector<store::Change>& changes) {
         open_files_->settle();
         for (const store::Change& change : changes) {
-            if (change.is_displaced) open_files_->displace(change.inode);
             if (change.kind != store::Change::Kind::Removed) continue;
             locks_->release_network(to_file_id(change.inode));
         }
@@ -82,10 +92,15 @@ FileSystem::FileSystem(store::Store& store, replication::Sequencer& sequencer,
 
 FileSystem::~FileSystem() {
     store_.observe_removals({});
+    store_.observe_takeovers({});
     sequencer_.observe_changes({});
 }
 
 void FileSystem::add_invalidation_sink(InvalidationSink sink) { sinks_.push_back(std::move(sink)); }
+
+void FileSystem::add_transfer_sink(std::function<void()> sink) {
+    transfer_sinks_.push_back(std::move(sink));
+}
 
 std::string FileSystem::virtual_text(VirtualEntry entry) const {
     return virtual_files_->text(entry);
@@ -100,7 +115,11 @@ responses::Files FileSystem::counters() const {
 
 // --- Attributes ---
 
-Result<Attributes> FileSystem::attributes(FileId id) const { return entries_->attributes(id); }
+Result<Attributes> FileSystem::attributes(FileId id, std::optional<Sequence> as_of) const {
+    auto found = entries_->attributes(id);
+    if (as_of && numbers_->is_reused(id, *as_of)) return fail(Errno::StaleHandle);
+    return found;
+}
 
 Result<Attributes> FileSystem::attributes(const Caller& caller, FileId id) const {
     return entries_->attributes(caller, id);
@@ -155,7 +174,7 @@ Result<ReadResult> FileSystem::read(const Caller& caller, FileId id, std::uint64
 Result<EntryPlace> FileSystem::place_of(const Caller& caller, FileId id) const {
     if (to_virtual(id)) return fail(Errno::NoAccess);
     const auto view = CFSGATE_TRY(store_.read());
-    const Inode inode = CFSGATE_TRY(Entries::living(*view, id));
+    const Inode inode = CFSGATE_TRY(entries_->living(caller, *view, id));
     CFSGATE_TRY(entries_->may_see(caller, *view, inode));
     const Inode above = CFSGATE_TRY(view->inode(inode.parent));
     EntryPlace place;
@@ -277,134 +296,6 @@ FileSystemStatistics FileSystem::statfs() const {
     statistics.blocks_free = statistics.blocks - std::min(statistics.blocks, blocks);
     statistics.files_free = statistics.files - std::min(statistics.files, usage.entries);
     return statistics;
-}
-
-// --- Open files ---
-
-std::shared_ptr<OpenFile> FileSystem::begin_open(const Caller& caller, FileId id,
-                                                 OpenMode mode) const {
-    auto file = std::make_shared<OpenFile>();
-    file->id_ = id;
-    file->mode_ = mode;
-    if (!is_unrestricted(caller)) {
-        file->restricted_ = std::make_unique<OpenFile::RestrictedOpener>();
-        file->restricted_->uid = caller.uid;
-        file->restricted_->account = OpenQuota::account_of(caller);
-        if (caller.restriction != nullptr) file->restricted_->restriction = *caller.restriction;
-    }
-    if (const auto entry = to_virtual(id)) {
-        file->text_ = virtual_files_->shared_text(*entry);
-        file->opened_size_ = file->text_->size();
-        file->opened_version_ = text_version(*file->text_);
-        return file;
-    }
-    open_files_->add(to_inode(id), mode.write,
-                     file->restricted_ ? OpenFiles::Opener::Restricted : OpenFiles::Opener::Root);
-    file->counted_in_ = open_files_;
-    file->displacements_ = open_files_->displacements(to_inode(id));
-    return file;
-}
-
-bool OpenFile::is_displaced() const {
-    return counted_in_ && displacements_ != counted_in_->displacements(to_inode(id_));
-}
-
-Status OpenFile::charge(const std::shared_ptr<OpenQuota>& quota) {
-    if (!restricted_) return {};
-    CFSGATE_TRY(quota->charge(restricted_->account, text_.get()));
-    restricted_->charged_to = quota;
-    return {};
-}
-
-/// Privacy follows from the path, so a rename can take an open file out of its opener's reach.
-Status OpenFile::check_access(const Entries& entries, const store::ReadView& view) const {
-    if (!restricted_) return {};
-    const auto& restriction = restricted_->restriction;
-    const Caller opener{.uid = restricted_->uid,
-                        .restriction = restriction ? &*restriction : nullptr};
-    const auto inode = Entries::living(view, id_);
-    if (inode) return entries.may_see(opener, view, *inode);
-    const auto removed = counted_in_->removal(to_inode(id_));
-    if (!removed) return tl::unexpected(inode.error());
-    return entries.may_see(opener, *removed);
-}
-
-Result<std::shared_ptr<OpenFile>> FileSystem::open(const Caller& caller, FileId id, OpenMode mode) {
-    if (mode.write && caller.restriction != nullptr && caller.restriction->read_only) {
-        return fail(Errno::ReadOnly, "the export is read-only");
-    }
-    if (const auto entry = to_virtual(id)) {
-        const int mask = access_mask(mode);
-        if (!access_->grants(caller, access_->mode(*entry), mask)) return fail(Errno::NoAccess);
-    }
-    // Counted before it is looked up: see OpenFiles.
-    auto file = begin_open(caller, id, mode);
-    CFSGATE_TRY(file->charge(quota_));
-    if (file->is_virtual()) return file;
-    const InodeNumber number = to_inode(id);
-    const auto view = CFSGATE_TRY(store_.read());
-    const auto inode = view->inode(number);
-    if (!inode && inode.error().code == Errno::NotFound) {
-        CFSGATE_TRY(open_removed(caller, *file));
-        CFSGATE_TRY(file->check_access(*entries_, *view));
-        return file;
-    }
-    if (!inode) return tl::unexpected(inode.error());
-    CFSGATE_TRY(entries_->may_open(caller, *view, *inode, mode));
-    file->opened_version_ = inode->version;
-    file->opened_size_ = inode->size;
-    file->must_bypass_cache_ = open_files_->has_restricted_opener(number) &&
-                               is_private_path(CFSGATE_TRY(view->path_of(number)));
-    if (mode.write) {
-        const Operation change = WriteFile{CFSGATE_TRY(view->path_of(number)), {}};
-        file->origin_ = origins_->of(caller, &change);
-    }
-    if (inode->size <= mode.keep_bytes_max) {
-        file->as_opened_ = std::string(CFSGATE_TRY(view->content(*inode)));
-        file->as_opened_->resize(inode->size);
-    }
-    return file;
-}
-
-Status FileSystem::open_removed(const Caller& caller, OpenFile& file) const {
-    const auto removed = open_files_->removal(to_inode(file.id_));
-    if (!file.mode_.even_removed || !removed || removed->attributes.kind != FileKind::File ||
-        (file.mode_.write && removed->is_displaced)) {
-        return fail(Errno::StaleHandle);
-    }
-    const int mask = access_mask(file.mode_);
-    if (!access_->grants(caller, removed->attributes.mode, mask)) return fail(Errno::NoAccess);
-    file.opened_version_ = removed->attributes.version;
-    file.opened_size_ = removed->attributes.size;
-    return {};
-}
-
-OpenFile::~OpenFile() {
-    if (restricted_ && restricted_->charged_to)
-        restricted_->charged_to->release(restricted_->account, text_.get());
-    if (counted_in_ == nullptr) return;
-    counted_in_->remove(to_inode(id_), mode_.write,
-                        restricted_ ? OpenFiles::Opener::Restricted : OpenFiles::Opener::Root);
-}
-
-Result<std::string> FileSystem::read(const OpenFile& file, std::uint64_t offset,
-                                     std::size_t count) const {
-    if (file.is_virtual()) {
-        if (offset >= file.text_->size()) return std::string();
-        return file.text_->substr(offset, count);
-    }
-    const InodeNumber number = to_inode(file.id());
-    const auto view = CFSGATE_TRY(store_.read());
-    CFSGATE_TRY(file.check_access(*entries_, *view));
-    const auto inode = view->inode(number);
-    if (!inode) {
-        if (inode.error().code != Errno::NotFound) return tl::unexpected(inode.error());
-        return open_files_->read(number, offset, count);
-    }
-    if (file.is_displaced()) return fail(Errno::StaleHandle);
-    const std::string_view content = CFSGATE_TRY(view->content(*inode));
-    if (offset >= content.size()) return std::string();
-    return std::string(content.substr(offset, count));
 }
 
 }  // namespace cfsgate::gateway

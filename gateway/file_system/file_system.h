@@ -17,6 +17,8 @@
 #include <vector>
 
 #include "gateway/api/responses_frontends.h"
+#include "gateway/file_system/open_file.h"
+#include "gateway/file_system/reused_numbers.h"
 #include "gateway/file_system/types.h"
 #include "replication/cluster_status.h"
 #include "replication/sequencer.h"
@@ -29,64 +31,6 @@ class Values;
 }
 
 namespace cfsgate::gateway {
-
-class Entries;
-class OpenFiles;
-class OpenQuota;
-
-/// State of one open: which entry, in which mode, and what must be made durable at close. Ends
-/// with its last reference; a removed file's content then goes.
-class OpenFile : public std::enable_shared_from_this<OpenFile> {
-public:
-    OpenFile() = default;
-    ~OpenFile();
-    OpenFile(const OpenFile&) = delete;
-    OpenFile& operator=(const OpenFile&) = delete;
-
-    FileId id() const { return id_; }
-    OpenMode mode() const { return mode_; }
-    Version opened_version() const { return opened_version_; }
-    std::uint64_t opened_size() const { return opened_size_; }
-    bool is_virtual() const { return to_virtual(id_).has_value(); }
-    /// The content of the opened version, where it was asked for and the file is not larger.
-    const std::optional<std::string>& as_opened() const { return as_opened_; }
-    /// Whether its content must stay out of a cache that all descriptors share: the file is private,
-    /// and a user who may have opened it before it became so still has it open.
-    bool must_bypass_cache() const { return must_bypass_cache_; }
-    /// Whether a state transfer has removed the file since the open, or may have given its number to
-    /// another file. Writes then fail with StaleHandle.
-    bool is_displaced() const;
-
-private:
-    friend class Continuation;
-    friend class FileSystem;
-    void remember(Sequence sequence);
-    Status charge(const std::shared_ptr<OpenQuota>& quota);
-    Status check_access(const Entries& entries, const store::ReadView& view) const;
-
-    /// An opener other than this host's root. Its access is checked again on every use.
-    struct RestrictedOpener {
-        uid_t uid = 0;
-        std::optional<Restriction> restriction;
-        std::shared_ptr<OpenQuota> charged_to;  ///< null: not counted
-        std::pair<uid_t, std::string> account;
-    };
-
-    FileId id_;
-    std::unique_ptr<RestrictedOpener> restricted_;
-    bool must_bypass_cache_ = false;
-    std::shared_ptr<OpenFiles> counted_in_;  ///< shared: a late answer may outlive the façade
-    /// OpenFiles::displacements() at the open. None if it was displaced before a handover.
-    std::optional<std::uint32_t> displacements_;
-    OpenMode mode_;
-    Version opened_version_;
-    std::uint64_t opened_size_ = 0;
-    std::shared_ptr<const std::string> text_;  ///< of a virtual file, made at open
-    std::optional<std::string> as_opened_;
-    std::atomic<bool> written_{false};
-    std::atomic<std::uint64_t> last_write_{0};  ///< journal sequence still to be made durable
-    store::Origin origin_;                      ///< of each change: who has opened it
-};
 
 /// The call of a program that asks for durability.
 enum class SyncCall : std::uint8_t { Fsync, Close };
@@ -107,6 +51,7 @@ struct FileSystemOptions {
     std::chrono::milliseconds deadline{30000};  ///< then callers get TimedOut
     std::uint32_t start_time = 0;               ///< of the daemon, for `.version`
     WallClock clock = system_wall_clock();
+    std::string generations_file;  ///< see ReusedNumbers
     /// Reads and switches debug logging, for `.debug`.
     std::function<bool()> debug_enabled;
     std::function<void(bool)> set_debug;
@@ -146,9 +91,10 @@ public:
 
     /// Errors: NotFound, NotDirectory, NoAccess, NameTooLong. `name` may be "." but not "..".
     Result<Attributes> lookup(const Caller& caller, FileId parent, std::string_view name) const;
-    /// For an entry that the caller has found before. Errors: StaleHandle. A removed entry answers while it
-    /// is open, and for a moment after.
-    Result<Attributes> attributes(FileId id) const;
+    /// For an entry that the caller has found before, at `as_of`. Errors: StaleHandle. A removed entry answers
+    /// while it is open, and for a moment after.
+    Result<Attributes> attributes(FileId id, std::optional<Sequence> as_of = {}) const;
+    Result<Attributes> attributes(const OpenFile& file) const;
     /// For an entry that the caller knows by its number alone. Errors: StaleHandle, also for a removed entry that
     /// is open; NoAccess.
     Result<Attributes> attributes(const Caller& caller, FileId id) const;
@@ -174,7 +120,7 @@ public:
     Result<std::shared_ptr<OpenFile>> open(const Caller& caller, FileId id, OpenMode mode);
     /// At most `count` bytes at `offset`, from one version of the file. Errors: StaleHandle;
     /// NoAccess if the file has moved to a private path that the opener cannot see.
-    Result<std::string> read(const OpenFile& file, std::uint64_t offset, std::size_t count) const;
+    Result<std::string> read(const OpenFile& opened, std::uint64_t offset, std::size_t count) const;
     /// The same without an open file. Errors: StaleHandle, NoAccess, IsDirectory, Invalid for a link.
     Result<ReadResult> read(const Caller& caller, FileId id, std::uint64_t offset,
                             std::size_t count) const;
@@ -202,7 +148,7 @@ public:
     // --- Changing content and attributes ---
 
     /// Writes all of `data`; the file grows if it must. Answers with the bytes written when they can
-    /// be read; durable with fsync().
+    /// be read; durable with fsync(). open_file.h says which file it reaches.
     /// Errors: StaleHandle, FileTooBig, NoSpace, InputOutput for a virtual file.
     void write(OpenFile& file, std::uint64_t offset, std::string data, WriteMode mode,
                Done<std::uint32_t> done);
@@ -219,11 +165,11 @@ public:
     /// Errors: NotPermitted.
     Status may_set_mode(const Caller& caller, FileId id, const NewAttributes& wanted);
 
-    /// Answers when what was written to the file is durable, by whomever; a close, when what was written through `file`
+    /// Answers when what was written to the file is durable, by whomever; a close, when what was written through `opened`
     /// is. If nothing was, catch_up() comes first.
     /// The close of a temporary file (is_temporary_name()) is answered at once: the rename that follows makes it
     /// durable, and without one it is flushed soon.
-    void fsync(OpenFile& file, Done<void> done, SyncCall call = SyncCall::Fsync);
+    void fsync(OpenFile& opened, Done<void> done, SyncCall call = SyncCall::Fsync);
     /// Answers when this node has applied what any node was told is done before the call.
     /// Errors: NoAccess without quorum, Busy, TimedOut.
     void catch_up(Done<void> done);
@@ -238,6 +184,10 @@ public:
     Result<FileId> resolve(std::string_view path) const;
     /// Set before the first adapter serves.
     void add_invalidation_sink(InvalidationSink sink);
+    /// The same for what must be recorded for the next process before a state transfer is published.
+    /// The sink runs when open files and numbers() already show its effect, and must not block.
+    void add_transfer_sink(std::function<void()> sink);
+    ReusedNumbers& numbers() const { return *numbers_; }
     responses::Files counters() const;
     /// Names this file system in handles; never 0.
     std::uint64_t id() const { return store_.file_system_id(); }
@@ -270,8 +220,11 @@ private:
     Status open_removed(const Caller& caller, OpenFile& file) const;
     void write_virtual(VirtualEntry entry, std::uint64_t offset, std::string_view data,
                        const Done<std::uint32_t>& done);
-    void submit_write(OpenFile& file, InodeNumber inode, replication::Submission submission,
-                      WriteMode mode, std::function<void(Result<std::uint32_t>)> done);
+    void write_or_follow(const std::shared_ptr<OpenFile>& opened, WriteFile write, WriteMode mode,
+                         int follows_left, Done<std::uint32_t> done);
+    Status follow(OpenFile& opened, const OpenedPath& path);
+    void submit_write(const std::shared_ptr<OpenFile>& held, WriteFile write, const WriteMode& mode,
+                      std::function<void(Result<std::uint32_t>, WriteFile)> done);
     void set_attributes_virtual(const Order& order, VirtualEntry entry,
                                 const NewAttributes& wanted);
     void change_attributes(Order order, FileId id, NewAttributes wanted);
@@ -281,6 +234,7 @@ private:
     FileSystemOptions options_;
     Logger log_;
     std::unique_ptr<AccessRules> access_;
+    std::shared_ptr<ReusedNumbers> numbers_;
     std::shared_ptr<OpenFiles> open_files_;
     std::shared_ptr<OpenQuota> quota_;
     std::unique_ptr<LockTable> locks_;
@@ -295,6 +249,7 @@ private:
     std::shared_ptr<OperationTimes> times_;
     std::unique_ptr<Orders> orders_;
     std::vector<InvalidationSink> sinks_;
+    std::vector<std::function<void()>> transfer_sinks_;
 };
 
 }  // namespace cfsgate::gateway

@@ -38,6 +38,9 @@ void OpenFile::remember(Sequence sequence) {
 
 namespace {
 
+/// Others may replace the file all the time; this is more than chance can take.
+constexpr int kFollowsMax = 10;
+
 /// A write on its way.
 struct KeptWrite {
     WriteFile write;
@@ -51,18 +54,28 @@ bool has_lasting_name(const store::ReadView& now, InodeNumber number) {
 
 }  // namespace
 
-/// Submits a write to an inode, or performs it on what open handles keep of a removed one.
-void FileSystem::submit_write(OpenFile& file, InodeNumber inode, Submission submission,
-                              WriteMode mode, std::function<void(Result<std::uint32_t>)> done) {
+/// Submits a write to the file in the tree. `done` gets it back, for a file that has left the tree.
+void FileSystem::submit_write(const std::shared_ptr<OpenFile>& held, WriteFile write,
+                              const WriteMode& mode,
+                              std::function<void(Result<std::uint32_t>, WriteFile)> done) {
+    OpenFile& file = *held;
+    const InodeNumber inode = to_inode(file.id());
+    const Status allowed = [&]() -> Status {
+        const auto view = CFSGATE_TRY(store_.read());
+        CFSGATE_TRY(file.check_access(*entries_, *view));
+        write.path = view->path_of(inode).value_or("");
+        return AccessRules::check_protected(write.path);
+    }();
+    if (!allowed) return done(tl::unexpected(allowed.error()), std::move(write));
+    auto kept = std::make_shared<KeptWrite>(KeptWrite{write, false});
+    Submission submission;
+    submission.operation = std::move(write);
     submission.entry = inode;
     submission.append = mode.append;
-    auto kept =
-        std::make_shared<KeptWrite>(KeptWrite{std::get<WriteFile>(submission.operation), false});
     // Most files are written at once and closed. Who writes many times flushes at the end.
     submission.need = file.written_.exchange(true) ? Need::Applied : Need::Flushing;
     if (!flushes_at_close(split_path(kept->write.path).name)) submission.need = Need::Soon;
     if (mode.is_durable) submission.need = Need::Durable;
-    auto held = file.shared_from_this();
     submission.check = [held, is_wanted = mode.is_wanted,
                         has_room = submissions_->room_for_write(inode)](
                            const store::ReadView& now, const Operation& operation) -> Status {
@@ -71,7 +84,11 @@ void FileSystem::submit_write(OpenFile& file, InodeNumber inode, Submission subm
         return has_room(now, operation);
     };
     store::Origin origin = file.origin_;
-    done = origins_->marks().until_reply(origin.mark.process, std::move(done));
+    const auto reply = origins_->marks().until_reply(
+        origin.mark.process,
+        Done<std::uint32_t>([kept, done = std::move(done)](Result<std::uint32_t> written) {
+            done(std::move(written), std::move(kept->write));
+        }));
     share_origin(submission, origin);
     submission.annotate = [note = store::encode_change_note({origin}),
                            before_commit = mode.before_commit, kept, inode,
@@ -81,23 +98,56 @@ void FileSystem::submit_write(OpenFile& file, InodeNumber inode, Submission subm
         kept->needs_flush = is_silent && has_lasting_name(now, inode);
         return note;
     };
-    auto answer = [this, inode, mode, kept, held, done = std::move(done)](Result<Outcome> outcome) {
-        if (outcome) {
-            held->remember(outcome->sequence);
-            if (!kept->needs_flush) return done(outcome->bytes);
-            return sequencer_.sync(outcome->sequence,
-                                   [done, bytes = outcome->bytes](const Status& flushed) {
-                                       if (!flushed) return done(tl::unexpected(flushed.error()));
-                                       done(bytes);
-                                   });
-        }
-        if (outcome.error().code != Errno::StaleHandle || held->is_displaced()) {
-            return done(tl::unexpected(std::move(outcome).error()));
-        }
-        done(open_files_->write(inode, kept->write, mode));
+    auto answer = [this, kept, held, reply](Result<Outcome> outcome) {
+        if (!outcome) return reply(tl::unexpected(std::move(outcome).error()));
+        held->remember(outcome->sequence);
+        if (!kept->needs_flush) return reply(outcome->bytes);
+        sequencer_.sync(outcome->sequence, [reply, bytes = outcome->bytes](const Status& flushed) {
+            if (!flushed) return reply(tl::unexpected(flushed.error()));
+            reply(bytes);
+        });
     };
     auto measured = times_->measure(submission.operation, std::move(answer));
     sequencer_.submit(std::move(submission), std::move(measured));
+}
+
+/// Opens the file that has the path now, for all further reads and writes.
+Status FileSystem::follow(OpenFile& opened, const OpenedPath& path) {
+    Caller opener = opened.opener();
+    opener.as_of = numbers_->now();
+    const auto id = path.find();
+    if (!id || to_virtual(*id)) return fail(Errno::StaleHandle);
+    OpenMode mode = opened.mode_;
+    mode.even_removed = true;
+    auto next = open(opener, *id, mode);
+    if (!next)
+        return next.error().code == Errno::NoAccess ? fail(Errno::NoAccess)
+                                                    : fail(Errno::StaleHandle);
+    (*next)->origin_ = opened.origin_;
+    if (path.followed) path.followed(**next);
+    const MutexLock lock(opened.mutex_);
+    opened.successor_.swap(*next);
+    return {};
+}
+
+/// `follows_left` is 0 for a write that builds on the old content.
+void FileSystem::write_or_follow(const std::shared_ptr<OpenFile>& opened, WriteFile write,
+                                 WriteMode mode, int follows_left, Done<std::uint32_t> done) {
+    const auto file = opened->current();
+    const auto then = [this, opened, file, mode, follows_left, done = std::move(done)](
+                          Result<std::uint32_t> written, WriteFile again) {
+        if (written || written.error().code != Errno::StaleHandle || file->is_displaced())
+            return done(std::move(written));
+        if (!file->is_removed_elsewhere())
+            return done(open_files_->write(to_inode(file->id()), again, mode));
+        if (follows_left == 0) return done(std::move(written));
+        if (const Status found = follow(*opened, mode.path); !found)
+            return done(tl::unexpected(found.error()));
+        WriteMode next = mode;
+        again.truncate = next.truncate = !mode.append;
+        write_or_follow(opened, std::move(again), std::move(next), follows_left - 1, done);
+    };
+    submit_write(file, std::move(write), mode, then);
 }
 
 void FileSystem::write_virtual(VirtualEntry entry, std::uint64_t offset, std::string_view data,
@@ -121,20 +171,20 @@ void FileSystem::write(OpenFile& file, std::uint64_t offset, std::string data, W
         (offset > limits::kFileBytesMax || data.size() > limits::kFileBytesMax - offset)) {
         return done(fail(Errno::FileTooBig));
     }
-    const InodeNumber inode = to_inode(file.id());
-    Submission submission;
-    const auto view = store_.read();
-    if (const Status allowed = view ? file.check_access(*entries_, **view) : Status(); !allowed) {
-        return done(tl::unexpected(allowed.error()));
-    }
-    const auto path = view ? (*view)->path_of(inode) : fail(Errno::NotFound);
+    const bool is_at_start = offset == 0 && !mode.append;
+    // Without data, it is the truncation that comes before the first write.
+    const bool is_first = !data.empty() && file.begin_write(is_at_start);
+    const bool replaces = is_first || (is_at_start && mode.truncate);
+    // The usual first write, into an empty file, stays a plain one for peers and for history.
+    if (replaces && !mode.truncate)
+        mode.truncate = attributes(file).value_or(Attributes()).size > data.size();
     WriteFile write;
-    if (path) write.path = *path;
     write.data = std::move(data);
     write.offset = static_cast<std::uint32_t>(offset);
     write.truncate = mode.truncate;
-    submission.operation = std::move(write);
-    submit_write(file, inode, std::move(submission), mode, std::move(done));
+    const int follows = mode.path.find && (replaces || mode.append) ? kFollowsMax : 0;
+    write_or_follow(file.shared_from_this(), std::move(write), std::move(mode), follows,
+                    std::move(done));
 }
 
 void FileSystem::truncate(OpenFile& file, std::uint64_t size, Done<Attributes> done,
@@ -147,30 +197,21 @@ void FileSystem::truncate(OpenFile& file, std::uint64_t size, Done<Attributes> d
     }
     if (size > limits::kFileBytesMax) return done(fail(Errno::FileTooBig));
     if (!sequencer_.quorate()) return done(fail(Errno::NoAccess, "this node has no quorum"));
-    const InodeNumber number = to_inode(id);
-    const auto view = store_.read();
-    if (!view) return done(tl::unexpected(view.error()));
-    if (const Status allowed = file.check_access(*entries_, **view); !allowed) {
-        return done(tl::unexpected(allowed.error()));
-    }
-    // One that is removed has none, and is cut where open handles keep it.
-    const auto path = (*view)->path_of(number);
-    if (const Status allowed = AccessRules::check_protected(path ? *path : ""); !allowed) {
-        return done(tl::unexpected(allowed.error()));
-    }
-    Submission submission;
-    submission.operation = Submissions::truncation(path ? *path : "", size);
+    if (size > 0) open_files_->count_edit(to_inode(file.current()->id()));
     WriteMode mode;
     mode.truncate = true;
     mode.before_commit = std::move(before_commit);
-    submit_write(file, number, std::move(submission), mode,
-                 [this, id, done](Result<std::uint32_t> written) {
-                     if (!written) return done(tl::unexpected(std::move(written).error()));
-                     done(attributes(id));
-                 });
+    const auto opened = file.shared_from_this();
+    write_or_follow(opened, std::get<WriteFile>(Submissions::truncation("", size)), std::move(mode),
+                    0, [this, opened, done](Result<std::uint32_t> written) {
+                        if (!written) return done(tl::unexpected(std::move(written).error()));
+                        done(attributes(*opened));
+                    });
 }
 
-void FileSystem::fsync(OpenFile& file, Done<void> done, SyncCall call) {
+void FileSystem::fsync(OpenFile& opened, Done<void> done, SyncCall call) {
+    const auto current = opened.current();
+    const OpenFile& file = *current;
     done = origins_->marks().until_reply(file.origin_.mark.process, std::move(done));
     const Sequence last(file.last_write_.load());
     if (call == SyncCall::Fsync && last == Sequence()) return sync_directory(std::move(done));
@@ -283,11 +324,12 @@ void FileSystem::change_attributes(Order order, FileId id, NewAttributes wanted)
     std::optional<Attributes> before;
     const Status ready = [&]() -> Status {
         const auto view = CFSGATE_TRY(store_.read());
-        const Inode inode = CFSGATE_TRY(Entries::living(*view, id));
+        const Inode inode = CFSGATE_TRY(entries_->living(order.caller, *view, id));
         CFSGATE_TRY(entries_->may_see(order.caller, *view, inode));
         before = CFSGATE_TRY(entries_->attributes(*view, inode));
         CFSGATE_TRY(check_guard(wanted, *before));
         CFSGATE_TRY(may_set_mode(order.caller, id, wanted));
+        if (wanted.size > 0) open_files_->count_edit(inode.number);
         if (wanted.size)
             steps.push_back(CFSGATE_TRY(submissions_->resize(order.caller, id, *wanted.size)));
         if (wanted.mtime) {
@@ -309,7 +351,7 @@ void FileSystem::change_attributes(Order order, FileId id, NewAttributes wanted)
     if (wanted.guard) {
         steps[0].check = [this, id, wanted, check = std::move(steps[0].check)](
                              const store::ReadView& now, const Operation& operation) -> Status {
-            const Inode inode = CFSGATE_TRY(Entries::living(now, id));
+            const Inode inode = CFSGATE_TRY(entries_->living({}, now, id));
             CFSGATE_TRY(check_guard(wanted, CFSGATE_TRY(entries_->attributes(now, inode))));
             return check ? check(now, operation) : Status();
         };
@@ -345,7 +387,11 @@ void FileSystem::set_attributes(Order order, FileId id, NewAttributes wanted) {
         order.done = [this, caller = order.caller, id, wanted,
                       done = std::move(order.done)](Result<ChangeEffect> effect) {
             const bool is_gone = !effect && effect.error().code == Errno::StaleHandle;
-            done(is_gone ? RemovedFiles(*this).change(caller, id, wanted) : std::move(effect));
+            if (!is_gone) return done(std::move(effect));
+            const auto removed = open_files_->removal(to_inode(id));
+            if (wanted.size && removed && removed->removed_through != MountId::of(caller))
+                return done(std::move(effect));
+            done(RemovedFiles(*this).change(caller, id, wanted));
         };
     }
     change_attributes(std::move(order), id, wanted);

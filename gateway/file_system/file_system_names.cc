@@ -90,7 +90,9 @@ struct FileSystem::Creation : std::enable_shared_from_this<Creation> {
             // It may be gone again. The kernel would take that for a stale name and create once more.
             OpenMode opening = *mode.open;
             opening.even_removed = true;
-            effect.file = CFSGATE_TRY(files.open(order.caller, effect.id, opening));
+            Caller creator = order.caller;
+            creator.as_of = effect.sequence;
+            effect.file = CFSGATE_TRY(files.open(creator, effect.id, opening));
             effect.file->remember(effect.sequence);
         }
         if (!effect.entry) effect.entry = CFSGATE_TRY(files.attributes(effect.id));
@@ -98,7 +100,7 @@ struct FileSystem::Creation : std::enable_shared_from_this<Creation> {
     }
 
     void take_existing() {
-        const Order taking = step([self = shared_from_this()](Result<ChangeEffect> effect) {
+        Order taking = step([self = shared_from_this()](Result<ChangeEffect> effect) {
             const bool gone = !effect && effect.error().code == Errno::StaleHandle;
             if (!gone) return self->order.done(std::move(effect));
             if (self->tries_left-- == 0 ||
@@ -107,7 +109,9 @@ struct FileSystem::Creation : std::enable_shared_from_this<Creation> {
             }
             self->make_or_take();
         });
+        const Sequence found_at = files.numbers_->now();
         const auto there = files.lookup(taking.caller, parent, name);
+        taking.caller.as_of = found_at;
         if (!there) {
             const bool gone = there.error().code == Errno::NotFound;
             return taking.done(gone ? fail(Errno::StaleHandle) : tl::unexpected(there.error()));

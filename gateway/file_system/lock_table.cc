@@ -352,6 +352,23 @@ void LockTable::release_network(FileId id) {
     for (const Granted& granted : due) granted();
 }
 
+void LockTable::release_files(const std::function<bool(FileId)>& which) {
+    Due due;
+    {
+        MutexLock lock(mutex_);
+        std::vector<FileId> ids;
+        for (const auto& [id, file] : files_) {
+            if (which(id)) ids.push_back(id);
+        }
+        for (const FileId id : ids) {
+            auto& file = files_.at(id);
+            while (!file.owners.empty()) set(file, file.owners.begin(), {});
+            promote(id, due);
+        }
+    }
+    for (const Granted& granted : due) granted();
+}
+
 responses::Locks LockTable::totals() const {
     MutexLock lock(mutex_);
     return {locks_, waits_.size()};

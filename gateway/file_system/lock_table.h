@@ -123,6 +123,8 @@ public:
     /// The file is gone. Programs of this host and sessions may still have it open, and then lock each other out;
     /// other locks from the network end.
     void release_network(FileId file) CFSGATE_EXCLUDES(mutex_);
+    /// Ends all locks on these files, whose numbers are about to name other files.
+    void release_files(const std::function<bool(FileId)>& which) CFSGATE_EXCLUDES(mutex_);
 
     responses::Locks totals() const CFSGATE_EXCLUDES(mutex_);
     /// All locks of a file, by owner and range. For tests and lists.

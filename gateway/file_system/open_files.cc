@@ -120,16 +120,41 @@ void OpenFiles::settle() {
     }
 }
 
-void OpenFiles::displace(InodeNumber inode) {
+void OpenFiles::set_removed_through(InodeNumber inode, const MountId& mount) {
     MutexLock lock(mutex_);
     const auto found = records_.find(inode);
-    if (found != records_.end()) ++found->second.displacements;
+    if (found == records_.end() || !found->second.pinned) return;
+    found->second.pinned->removed_through = mount;
+    keep(found->second);
 }
 
-std::uint32_t OpenFiles::displacements(InodeNumber inode) const {
+void OpenFiles::drop_removed(const std::function<bool(FileId)>& which) {
+    MutexLock lock(mutex_);
+    std::erase_if(unsettled_, [&](InodeNumber inode) { return which(to_file_id(inode)); });
+    for (auto at = records_.begin(); at != records_.end();) {
+        Record& record = at->second;
+        const bool is_dropped = which(to_file_id(at->first));
+        if (is_dropped) drop_pin(record);
+        at = is_dropped && record.opens == 0 && !record.recent ? records_.erase(at) : std::next(at);
+    }
+}
+
+bool OpenFiles::is_displaced(InodeNumber inode) const {
     MutexLock lock(mutex_);
     const auto found = records_.find(inode);
-    return found == records_.end() ? 0 : found->second.displacements;
+    return found != records_.end() && found->second.pinned && found->second.pinned->is_displaced;
+}
+
+void OpenFiles::count_edit(InodeNumber inode) {
+    MutexLock lock(mutex_);
+    const auto found = records_.find(inode);
+    if (found != records_.end()) ++found->second.edits;
+}
+
+std::uint64_t OpenFiles::edits(InodeNumber inode) const {
+    MutexLock lock(mutex_);
+    const auto found = records_.find(inode);
+    return found == records_.end() ? 0 : found->second.edits;
 }
 
 std::optional<Attributes> OpenFiles::attributes(InodeNumber inode) const {
@@ -145,7 +170,7 @@ std::optional<OpenFiles::Removal> OpenFiles::removal(InodeNumber inode) const {
     Attributes attributes = found->second.pinned->attributes;
     attributes.size = found->second.pinned->content.size();
     return Removal{attributes, found->second.pinned->path, found->second.pinned_at,
-                   found->second.pinned->is_displaced};
+                   found->second.pinned->is_displaced, found->second.pinned->removed_through};
 }
 
 Result<std::string> OpenFiles::read(InodeNumber inode, std::uint64_t offset,
@@ -158,7 +183,8 @@ Result<std::string> OpenFiles::read(InodeNumber inode, std::uint64_t offset,
     return content.substr(offset, count);
 }
 
-Result<std::uint32_t> OpenFiles::write(InodeNumber inode, const WriteFile& write, WriteMode mode) {
+Result<std::uint32_t> OpenFiles::write(InodeNumber inode, const WriteFile& write,
+                                       const WriteMode& mode) {
     MutexLock lock(mutex_);
     const auto found = records_.find(inode);
     if (found == records_.end() || !found->second.pinned) return fail(Errno::StaleHandle);

@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -33,6 +34,7 @@ public:
         std::string path;
         std::chrono::steady_clock::time_point time;
         bool is_displaced = false;
+        std::optional<MountId> removed_through;
     };
 
     /// Borrows it: told of the removed files that are open. Null: nobody.
@@ -47,10 +49,16 @@ public:
     /// The removals so far are published: drops those that nobody has open, but for the last few.
     void settle() CFSGATE_EXCLUDES(mutex_);
 
-    /// Records store::Change::is_displaced for the present openers of this inode.
-    void displace(InodeNumber inode) CFSGATE_EXCLUDES(mutex_);
-    /// A count of those calls. It does not change otherwise while the inode is open.
-    std::uint32_t displacements(InodeNumber inode) const CFSGATE_EXCLUDES(mutex_);
+    /// For a removal that is pinned and not published yet.
+    void set_removed_through(InodeNumber inode, const MountId& mount) CFSGATE_EXCLUDES(mutex_);
+    /// Forgets these removed files, whose numbers are about to name other files.
+    void drop_removed(const std::function<bool(FileId)>& which) CFSGATE_EXCLUDES(mutex_);
+    /// Whether a state transfer has removed it.
+    bool is_displaced(InodeNumber inode) const CFSGATE_EXCLUDES(mutex_);
+
+    /// Counts a change that builds on the content of an open file.
+    void count_edit(InodeNumber inode) CFSGATE_EXCLUDES(mutex_);
+    std::uint64_t edits(InodeNumber inode) const CFSGATE_EXCLUDES(mutex_);
 
     std::optional<Attributes> attributes(InodeNumber inode) const CFSGATE_EXCLUDES(mutex_);
     std::optional<Removal> removal(InodeNumber inode) const CFSGATE_EXCLUDES(mutex_);
@@ -58,7 +66,7 @@ public:
     Result<std::string> read(InodeNumber inode, std::uint64_t offset, std::size_t count) const
         CFSGATE_EXCLUDES(mutex_);
     /// Into the pinned content alone. Errors: StaleHandle, also if the file is displaced.
-    Result<std::uint32_t> write(InodeNumber inode, const WriteFile& write, WriteMode mode)
+    Result<std::uint32_t> write(InodeNumber inode, const WriteFile& write, const WriteMode& mode)
         CFSGATE_EXCLUDES(mutex_);
 
     responses::Files totals() const CFSGATE_EXCLUDES(mutex_);
@@ -68,7 +76,7 @@ private:
         std::uint32_t opens = 0;
         std::uint32_t writers = 0;
         std::uint32_t restricted = 0;  ///< of the opens
-        std::uint32_t displacements = 0;
+        std::uint64_t edits = 0;
         std::optional<Pinned> pinned;
         std::chrono::steady_clock::time_point pinned_at;
         std::optional<std::uint64_t> restricted_bytes;  ///< if it was pinned for such opens

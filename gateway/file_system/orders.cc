@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/file_system/orders.h"
 
+#include <array>
 #include <utility>
 
 #include "store/model/path_rules.h"
@@ -142,13 +143,32 @@ void Orders::submit_watched(Submission submission, const Order& order) const {
     sequencer_.submit(std::move(submission), std::move(measured));
 }
 
+/// The submission follows its numbers, which a state transfer can reuse before its turn.
+void Orders::guard_numbers(Submission& submission, Sequence as_of) const {
+    submission.check =
+        [this, as_of, check = std::move(submission.check),
+         numbers = std::array{submission.entry, submission.parent, submission.target_parent}](
+            const store::ReadView& now, const Operation& operation) -> Status {
+        for (const auto& number : numbers) {
+            if (number) CFSGATE_TRY(entries_.check_number(as_of, now, to_file_id(*number)));
+        }
+        return check ? check(now, operation) : Status();
+    };
+}
+
 void Orders::submit(Submission submission, const Order& order) const {
+    if (order.caller.as_of) guard_numbers(submission, *order.caller.as_of);
     if (order.report == Report::Around) return submit_watched(std::move(submission), order);
     store::Origin origin = origin_of(order, submission);
     auto reply = origins_.marks().until_reply(origin.mark.process, order.done);
     share_origin(submission, origin);
-    submission.annotate = [origin = std::move(origin), before_commit = order.before_commit](
-                              const store::ReadView&, const store::Applied& applied) {
+    submission.annotate = [this, origin = std::move(origin), mount = MountId::of(order.caller),
+                           before_commit = order.before_commit](const store::ReadView&,
+                                                                const store::Applied& applied) {
+        for (const store::Change& change : applied.changes) {
+            if (change.kind == store::Change::Kind::Removed)
+                open_files_.set_removed_through(change.inode, mount);
+        }
         tell_before_commit(before_commit, applied);
         return store::encode_change_note({origin});
     };

@@ -25,10 +25,11 @@ class Orders {
 public:
     /// Borrows all.
     Orders(const store::Store& store, replication::Sequencer& sequencer, const Entries& entries,
-           Deadlines& deadlines, Origins& origins, OperationTimes& times)
+           OpenFiles& open_files, Deadlines& deadlines, Origins& origins, OperationTimes& times)
         : store_(store),
           sequencer_(sequencer),
           entries_(entries),
+          open_files_(open_files),
           deadlines_(deadlines),
           origins_(origins),
           times_(times) {}
@@ -47,11 +48,13 @@ public:
 
 private:
     store::Origin origin_of(const Order& order, const replication::Submission& submission) const;
+    void guard_numbers(replication::Submission& submission, Sequence as_of) const;
     void submit_watched(replication::Submission submission, const Order& order) const;
 
     const store::Store& store_;
     replication::Sequencer& sequencer_;
     const Entries& entries_;
+    OpenFiles& open_files_;
     Deadlines& deadlines_;
     Origins& origins_;
     OperationTimes& times_;

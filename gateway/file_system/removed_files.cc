@@ -23,6 +23,7 @@ constexpr std::chrono::seconds kReplacedReadable{60};
 Result<Attributes> RemovedFiles::attributes(const Caller& caller, FileId id, Which which) const {
     const auto removed = files_.open_files_->removal(to_inode(id));
     if (!removed || removed->attributes.kind != FileKind::File) return fail(Errno::StaleHandle);
+    CFSGATE_TRY(files_.attributes(id, caller.as_of));
     if (which == Which::Replaced) {
         const bool is_recent = std::chrono::steady_clock::now() - removed->time < kReplacedReadable;
         if (!is_recent || !successor_of(id)) return fail(Errno::StaleHandle);
@@ -72,6 +73,7 @@ Result<ChangeEffect> RemovedFiles::change(const Caller& caller, FileId id,
     const InodeNumber inode = to_inode(id);
     const auto removed = files_.open_files_->removal(inode);
     if (!removed || removed->is_displaced) return fail(Errno::StaleHandle);
+    CFSGATE_TRY(files_.attributes(id, caller.as_of));
     // Setting a lock's time renews it, so a success would tell the caller that it holds the lock.
     if (removed->attributes.kind == FileKind::Directory && is_lock_path(removed->path))
         return fail(Errno::StaleHandle);

@@ -304,7 +304,7 @@ Result<Submission> Submissions::set_mtime(const Caller& caller, FileId id,
     if (id == kRootId) return fail(Errno::NoAccess);
     CFSGATE_TRY(access_.may_change(caller));
     const auto view = CFSGATE_TRY(store_.read());
-    const Inode inode = CFSGATE_TRY(Entries::living(*view, id));
+    const Inode inode = CFSGATE_TRY(entries_.living(caller, *view, id));
     std::string path = CFSGATE_TRY(view->path_of(inode.number));
     CFSGATE_TRY(may_name(caller, path));
     if (seconds < 0 || seconds > std::int64_t{UINT32_MAX}) return fail(Errno::Invalid);

@@ -45,9 +45,21 @@ struct Caller {
     const Restriction* restriction = nullptr;  ///< none: all that the rules allow
     store::Door door = store::Door::Command;
     std::string_view host = {};  ///< of a client of the network; borrowed like the groups
+    /// When it found the numbers that it passes (reused_numbers.h). One that was reused since is a
+    /// StaleHandle. None: just now.
+    std::optional<Sequence> as_of = {};
 
     /// Every client on another host has the restriction of its export rule.
     bool is_local() const { return restriction == nullptr; }
+};
+
+/// A mount, as far as the daemon can tell them apart.
+struct MountId {
+    store::Door door = store::Door::Command;
+    std::string host = {};
+
+    static MountId of(const Caller& caller) { return {caller.door, std::string(caller.host)}; }
+    friend bool operator==(const MountId&, const MountId&) = default;
 };
 
 enum class FileKind : std::uint8_t { Directory, File, Symlink };
@@ -58,6 +70,8 @@ constexpr mode_t type_bits(FileKind kind) {
     return kind == FileKind::Symlink ? S_IFLNK : S_IFREG;
 }
 
+inline constexpr std::uint64_t kStatBlockBytes = 512;
+
 struct Attributes {
     FileId id;
     FileKind kind = FileKind::File;
@@ -65,7 +79,7 @@ struct Attributes {
     gid_t gid = 0;           ///< the owner is always root
     std::uint32_t nlink = 1;
     std::uint64_t size = 0;    ///< bytes
-    std::uint64_t blocks = 0;  ///< of 4096 bytes
+    std::uint64_t blocks = 0;  ///< of kStatBlockBytes
     std::uint32_t mtime = 0;   ///< seconds since 1970; also atime and ctime
     /// Stands in the nanoseconds of ctime. Of a file: its last change. Of a directory: also that of
     /// its names. Of a virtual entry: a checksum of its text.
@@ -124,6 +138,16 @@ struct UncommittedChange {
 /// after a crash, the change was committed. Must not block.
 using BeforeCommit = std::function<void(const UncommittedChange&)>;
 
+class OpenFile;
+
+/// The path by which a file was opened, for a write that follows it (open_file.h). Must not block.
+struct OpenedPath {
+    /// The file that has the path now.
+    std::function<Result<FileId>()> find = {};
+    /// Called before the first write to that file. May be empty.
+    std::function<void(const OpenFile&)> followed = {};
+};
+
 struct WriteMode {
     bool truncate = false;    ///< cut the file behind the data
     bool append = false;      ///< at the file's end; the offset is ignored
@@ -131,14 +155,13 @@ struct WriteMode {
     BeforeCommit before_commit = {};
     /// Asked when its turn has come, on this node; false refuses it: Interrupted. May be empty. Must not block.
     std::function<bool()> is_wanted = {};
+    OpenedPath path = {};  ///< without one, the write never follows it
 };
 
 enum class ChmodPolicy : std::uint8_t {
     Strict,   ///< as the original: EPERM for what the path does not allow
     Lenient,  ///< always succeeds, without effect, counted
 };
-
-class OpenFile;
 
 // --- Changes ---
 
@@ -220,6 +243,8 @@ struct RemovedFile {
     std::string path = {};  ///< its last one; empty after a handover
     /// A state transfer has removed it, so its writers may have found it in an outdated tree.
     bool is_displaced = false;
+    /// None if another node has removed it. Only this mount's handles can still write to it.
+    std::optional<MountId> removed_through = {};
 };
 
 /// Keeps removed files while they are open, so that another process can go on with them. Must not block.

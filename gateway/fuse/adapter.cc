@@ -7,6 +7,25 @@
 #include <sstream>
 
 namespace cfsgate::gateway::fuse {
+namespace {
+
+void note_fate(HandleSlot& slot, const OpenFile& file) {
+    if (file.is_reused()) slot.flags |= HandleSlot::kReused | HandleSlot::kDisplaced;
+    if (file.is_displaced()) slot.flags |= HandleSlot::kDisplaced;
+}
+
+const MountId& this_mount() {
+    static const MountId mount{store::Door::Mount};
+    return mount;
+}
+
+RemovedSlot::Removal removal_of(const RemovedFile& file) {
+    if (file.is_displaced) return RemovedSlot::kByStateTransfer;
+    return file.removed_through == this_mount() ? RemovedSlot::kThroughThisMount
+                                                : RemovedSlot::kElsewhere;
+}
+
+}  // namespace
 
 std::uint64_t Handles::add(HandlePtr handle, const RequestName& opened_by) {
     const MutexLock lock(mutex_);
@@ -28,6 +47,7 @@ std::uint64_t Handles::add(HandlePtr handle, const RequestName& opened_by) {
         slot->gid = handle->opener.gid;
         slot->pid = handle->opener.pid;
         slot->hold = 0;
+        note_fate(*slot, *handle->file);
         slot->number = handle->number;
     }
     return handles_.emplace(handle->number, std::move(handle)).first->first;
@@ -76,13 +96,20 @@ std::vector<HandlePtr> Handles::open_on(KernelNode node) const {
     return found;
 }
 
-void Handles::changed(const std::vector<store::Change>& changes) {
-    if (std::ranges::none_of(changes, &store::Change::is_displaced)) return;
+void Handles::note_transfer() {
     const MutexLock lock(mutex_);
     for (const auto& [number, handle] : handles_) {
-        if (handle->slot != nullptr && handle->file->is_displaced())
-            handle->slot->flags |= HandleSlot::kDisplaced;
+        if (handle->slot != nullptr) note_fate(*handle->slot, *handle->file->current());
     }
+}
+
+void Handles::note_successor(const Handle& handle, const OpenFile& file) {
+    const MutexLock lock(mutex_);
+    if (handle.slot == nullptr || handle.slot->number != handle.number) return;
+    handle.slot->flags |= HandleSlot::kFollowed;
+    handle.slot->node = file.id().value();
+    handle.slot->version = file.opened_version().value();
+    note_fate(*handle.slot, file);
 }
 
 void Handles::note_discard(const FileSystem& files, Version kept) {
@@ -95,7 +122,7 @@ void Handles::note_discard(const FileSystem& files, Version kept) {
         }
     }
     std::erase_if(writers, [&](const HandlePtr& handle) {
-        const auto now = files.attributes(handle->file->id());
+        const auto now = files.attributes(*handle->file);
         return now && now->version <= kept;
     });
     const MutexLock lock(mutex_);
@@ -145,7 +172,7 @@ void KeptRemovedFiles::keep(const RemovedFile& file) {
         log_->warn("{}", written.error().detail);
         return slots_.give_back(slot);
     }
-    slot->number = 1;
+    slot->number = removal_of(file);
     kept_[id] = slot;
     if (before != nullptr) free(before);
 }
@@ -186,6 +213,8 @@ std::vector<RemovedFile> KeptRemovedFiles::take_left() {
         file.attributes.mtime = slot->mtime;
         file.attributes.nlink = 0;
         file.content = std::move(*content);
+        file.is_displaced = slot->number == RemovedSlot::kByStateTransfer;
+        if (slot->number == RemovedSlot::kThroughThisMount) file.removed_through = this_mount();
         left.push_back(std::move(file));
     }
     return left;
@@ -214,7 +243,6 @@ MountAdapter::MountAdapter(FileSystem& file_system, Connection& to_kernel, Logge
       held([this](const HandlePtr& handle) { publish_truncation(handle, [](const Status&) {}); },
            [this] { return connection.has_more(); }),
       locks(files.locks(), to_kernel.memory()) {
-    cache.keep_names_in(names);
     if (!connection.is_taken_over()) Continuation(files).keep_removed_files(&removed);
 }
 
@@ -239,18 +267,36 @@ void MountAdapter::restore() {
         mode.silent_close = (slot.flags & HandleSlot::kSilentClose) != 0;
         handle->file = from_before.reopen(handle->opener, file_of(KernelNode(slot.node)), mode);
         if ((slot.flags & HandleSlot::kDisplaced) != 0)
-            Continuation::restore_displacement(*handle->file);
+            from_before.restore_displacement(*handle->file,
+                                             (slot.flags & HandleSlot::kReused) != 0);
         holds.emplace_back(handle, static_cast<Handle::Hold>(slot.hold.load()));
         return handle;
     });
     for (const HandlePtr& handle : restored) {
-        cache.restore(handle->node, handle->file->mode().write, handle->cached);
+        note_fate(*handle->slot, *handle->file);
+        cache.restore(handle->node, *handle->file, handle->cached);
         if ((handle->slot->flags & HandleSlot::kEarly) != 0)
             early.add(handle, Version(handle->slot->version));
     }
-    for (const auto& [handle, hold] : holds) held.restore(handle, hold);
+    for (const auto& [handle, hold] : holds) {
+        held.restore(handle, hold);
+        if (hold != Handle::Hold::None) handle->file->overwrite();
+    }
     locks.restore(restored);
     if (!restored.empty()) log->info("open files restored after handover: {}", restored.size());
+}
+
+void MountAdapter::forget(KernelNode node, std::uint64_t count) {
+    if (nodes.forget(node, count)) cache.forget(node);
+}
+
+void MountAdapter::changed(const std::vector<store::Change>& changes) {
+    held.changed(changes);
+    for (const store::Change& change : changes) {
+        if (change.kind == store::Change::Kind::Created) continue;
+        for (const KernelNode node : nodes.of(to_file_id(change.inode)))
+            cache.changed(node, change);
+    }
 }
 
 void MountAdapter::publish_truncation(const HandlePtr& handle, HeldTruncations::Done then) {
@@ -259,7 +305,11 @@ void MountAdapter::publish_truncation(const HandlePtr& handle, HeldTruncations::
     mode.is_wanted = [this, handle] { return !held.is_overtaken(handle); };
     files.write(*handle->file, 0, {}, mode,
                 [this, handle, then = std::move(then)](Result<std::uint32_t> written) {
-                    const bool is_overtaken = held.is_overtaken(handle);
+                    // A truncation also came before the removal that another node has made since.
+                    const bool is_removed = !written &&
+                                            written.error().code == Errno::StaleHandle &&
+                                            !handle->file->is_displaced();
+                    const bool is_overtaken = is_removed || held.is_overtaken(handle);
                     const bool may_be_done =
                         written || is_overtaken || written.error().code == Errno::TimedOut;
                     may_be_done ? held.published(handle) : held.refused(handle);

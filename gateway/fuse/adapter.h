@@ -2,11 +2,13 @@
 // The state that the callbacks of one mount share.
 #pragma once
 
+#include "gateway/fuse/cached_content.h"
 #include "gateway/fuse/connection.h"
 #include "gateway/fuse/early_readers.h"
 #include "gateway/fuse/file_locks.h"
 #include "gateway/fuse/held_truncations.h"
-#include "gateway/fuse/kernel_cache.h"
+#include "gateway/fuse/nodes.h"
+#include "gateway/fuse/open_retries.h"
 #include "gateway/fuse/repeats.h"
 #include "gateway/fuse/reply.h"
 
@@ -36,8 +38,10 @@ public:
     HandlePtr find(std::uint64_t number) const CFSGATE_EXCLUDES(mutex_);
     bool knows(std::uint64_t number) const CFSGATE_EXCLUDES(mutex_);
     std::vector<HandlePtr> open_on(KernelNode node) const CFSGATE_EXCLUDES(mutex_);
-    /// Records for the next process which handles these changes have displaced.
-    void changed(const std::vector<store::Change>& changes) CFSGATE_EXCLUDES(mutex_);
+    /// Records for the next process which handles a state transfer is about to displace.
+    void note_transfer() CFSGATE_EXCLUDES(mutex_);
+    /// The same for a handle whose write has followed its path to this file.
+    void note_successor(const Handle& handle, const OpenFile& file) CFSGATE_EXCLUDES(mutex_);
     /// A state transfer is about to discard the changes after this version. Records for the next
     /// process which handles may have written one.
     void note_discard(const FileSystem& files, Version kept) CFSGATE_EXCLUDES(mutex_);
@@ -81,6 +85,10 @@ public:
 
     /// Goes on with what was open and locked when the process before ended. After the cache has started.
     void restore();
+    /// The kernel gives up references to a node.
+    void forget(KernelNode node, std::uint64_t count);
+    /// From the thread that published the changes.
+    void changed(const std::vector<store::Change>& changes);
     /// Performs a truncation whose hold has been taken, alone; then whoever waited for it goes on.
     void publish_truncation(const HandlePtr& handle, HeldTruncations::Done then);
 
@@ -93,8 +101,10 @@ public:
     EarlyReaders early{files};
     Repeats repeats;
     Interrupts interrupts;
-    NodeNames names;
-    KernelCache cache;
+    NameTable names;
+    Nodes nodes{files, names};
+    OpenRetries retries{names};
+    CachedContent cache;
     HeldTruncations held;
     FileLocks locks;
     std::atomic<std::uint64_t> requests{0};

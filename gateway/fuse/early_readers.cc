@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/fuse/early_readers.h"
 
-#include "gateway/fuse/bound_files.h"
+#include "gateway/fuse/targets.h"
 
 namespace cfsgate::gateway::fuse {
 

@@ -197,7 +197,7 @@ void FileLocks::restore(const std::vector<HandlePtr>& handles) {
         held.range = {slot->first, slot->last};
         held.pid = slot->pid;
         held.charged_to = "uid " + std::to_string(slot->uid);
-        if (handle != handles.end()) {
+        if (handle != handles.end() && !(*handle)->file->is_reused()) {
             note(*handle, held);
             table_.try_lock(held);
         }

@@ -7,8 +7,8 @@
 #include <fstream>
 #include <functional>
 
-#include "gateway/fuse/bound_files.h"
 #include "gateway/fuse/callback.h"
+#include "gateway/fuse/targets.h"
 #include "gateway/fuse/translate.h"
 #include "store/model/limits.h"
 
@@ -36,7 +36,7 @@ bool still_open_in_process(pid_t pid, FileId id) {
 }
 
 void disarm(MountAdapter& adapter, const HandlePtr& handle) {
-    if (handle->file->mode().write) adapter.cache.writer_released(handle->node);
+    adapter.cache.close(handle->node, *handle->file, handle->cached);
     adapter.locks.released(handle);
     adapter.early.remove(handle);
     adapter.handles.remove(handle->number);
@@ -50,23 +50,26 @@ void arm(MountAdapter& adapter, const RequestName& opened_by, fuse_file_info& in
         if (unheard) disarm(adapter, unheard);
     }
     const OpenFile& file = *handle->file;
+    const Nodes::State state = adapter.nodes.state(handle->node);
+    const bool is_own = file.id() == state.own;
+    if (!is_own) adapter.nodes.share(handle->node);
+    const CacheDecision decision =
+        adapter.cache.open(handle->node, file, state.is_shared || !is_own);
+    info.direct_io = decision.direct_io ? 1 : 0;
+    info.keep_cache = decision.keep_cache ? 1 : 0;
+    handle->cached = !decision.direct_io;
     if (file.mode().write) {
-        info.direct_io = 1;
         info.noflush = file.mode().silent_close ? 1 : 0;
-        adapter.cache.writer_opened(handle->node);
         adapter.held.opened(handle);
     } else {
-        const CacheDecision decision = adapter.cache.open_for_reading(handle->node, file);
-        info.direct_io = decision.direct_io ? 1 : 0;
-        info.keep_cache = decision.keep_cache ? 1 : 0;
-        handle->cached = !decision.direct_io;
         info.noflush = adapter.locks.needs_flush(file.id()) ? 0 : 1;
     }
     info.fh = adapter.handles.add(handle, opened_by);
 }
 
-void open_now(MountAdapter& adapter, fuse_req_t request, const RequestName& name,
-              const Caller& caller, KernelNode node, FileId id, fuse_file_info info) {
+void open_now(MountAdapter& adapter, fuse_req_t request, const RequestName& name, Caller caller,
+              KernelNode node, Target target, fuse_file_info info) {
+    caller.as_of = target.as_of;
     OpenMode mode = to_mode(info.flags);
     // The name led here when this open began, whatever has happened since.
     mode.even_removed = true;
@@ -74,9 +77,10 @@ void open_now(MountAdapter& adapter, fuse_req_t request, const RequestName& name
     const Status current = mode.write ? adapter.early.check_inputs_of(caller.pid) : Status();
     if (!current) return reply_error(request, current.error());
     const bool is_early = adapter.early.is_early();
-    auto file = adapter.files.open(caller, id, mode);
+    auto file = adapter.files.open(caller, target.id, mode);
     if (!file) {
-        if (file.error().code == Errno::StaleHandle) adapter.cache.refused();
+        if (file.error().code == Errno::StaleHandle && caller.pid != 0)
+            adapter.retries.begin(caller.pid);
         return reply_error(request, file.error());
     }
     auto handle = std::make_shared<Handle>();
@@ -90,14 +94,16 @@ void open_now(MountAdapter& adapter, fuse_req_t request, const RequestName& name
 
 /// The kernel has found the node in a tree that the state sync may replace.
 void open_after_sync(MountAdapter& adapter, fuse_req_t request, KernelNode node,
-                     fuse_file_info info) {
+                     fuse_file_info info, std::optional<OpenRetry> retry) {
     const Caller caller = caller_of(request);
+    // What its look-up has found is as outdated, so a second try follows the path.
+    if (retry) retry->found = {};
     adapter.files.catch_up([&adapter, reply = adapter.interrupts.watch(request),
-                            name = Connection::request_name(), caller, node,
+                            name = Connection::request_name(), caller, node, retry,
                             info](const Status& synced) {
         if (!synced) return reply->error(synced.error().code);
         reply->by([&](fuse_req_t claimed) {
-            const auto meant = file_to_open(adapter, caller, node, info.flags);
+            const auto meant = file_to_open(adapter, caller.pid, node, info.flags, retry);
             if (!meant) return reply_error(claimed, meant.error());
             open_now(adapter, claimed, name, caller, node, *meant, info);
         });
@@ -107,24 +113,26 @@ void open_after_sync(MountAdapter& adapter, fuse_req_t request, KernelNode node,
 void do_open(fuse_req_t request, fuse_ino_t ino, fuse_file_info* info) {
     MountAdapter& adapter = begin(request);
     const KernelNode node(ino);
-    if (to_mode(info->flags).write &&
-        adapter.files.must_catch_up(caller_of(request), file_of(node)))
-        return open_after_sync(adapter, request, node, *info);
-    const auto meant = file_to_open(adapter, caller_of(request), node, info->flags);
-    // After ESTALE the kernel looks the name up again and comes back.
+    const Caller caller = caller_of(request);
+    const RequestName name = Connection::request_name();
+    auto retry = adapter.retries.take(caller.pid);
+    // The previous process may have taken the record.
+    if (!retry && name.is_sent_again) retry.emplace();
+    if (to_mode(info->flags).write && adapter.files.must_catch_up(caller, file_of(node)))
+        return open_after_sync(adapter, request, node, *info, retry);
+    const auto meant = file_to_open(adapter, caller.pid, node, info->flags, retry);
     if (!meant) return reply_error(request, meant.error());
-    const FileId id = *meant;
+    const FileId id = meant->id;
     // The thread that truncated looks at the result: it was no open(O_TRUNC) then, but truncate(2).
-    if (const HandlePtr own = adapter.held.take_own(caller_of(request), id)) {
+    if (const HandlePtr own = adapter.held.take_own(caller, id)) {
         adapter.publish_truncation(own, [](const Status&) {});
     }
-    const RequestName name = Connection::request_name();
     if (!adapter.held.pending(id))
-        return open_now(adapter, request, name, caller_of(request), node, id, *info);
-    const auto later = [&adapter, reply = adapter.interrupts.watch(request), name, node, id,
-                        caller = caller_of(request), open_info = *info] {
+        return open_now(adapter, request, name, caller, node, *meant, *info);
+    const auto later = [&adapter, reply = adapter.interrupts.watch(request), name, node,
+                        target = *meant, caller, open_info = *info] {
         reply->by([&](fuse_req_t claimed) {
-            open_now(adapter, claimed, name, caller, node, id, open_info);
+            open_now(adapter, claimed, name, caller, node, target, open_info);
         });
     };
     if (!adapter.held.wait(id, later)) later();
@@ -134,10 +142,13 @@ void do_create(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t,
                fuse_file_info* info) {
     MountAdapter& adapter = begin(request);
     const Caller caller = caller_of(request);
+    adapter.retries.take(caller.pid);
+    const auto directory = directory_of(request, parent);
+    if (!directory) return;
     const auto reply = adapter.interrupts.watch(request);
     FileSystem::Done<ChangeEffect> done =
         [&adapter, reply, caller, opened_by = Connection::request_name(),
-         place = NodeName::of(FileId(parent), name),
+         place = NodeName{KernelNode(parent), name},
          open_info = *info](Result<ChangeEffect> created) mutable {
             if (!created) return reply->error(created.error().code);
             if (!created->entry) return reply->error(Errno::StaleHandle);  // removed since
@@ -145,13 +156,15 @@ void do_create(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t,
                 auto handle = std::make_shared<Handle>();
                 handle->file = std::move(created->file);
                 handle->opener = caller;
-                const fuse_entry_param entry = introduce(adapter, *created->entry, {place});
+                if ((open_info.flags & O_TRUNC) != 0) handle->file->overwrite();
+                const fuse_entry_param entry =
+                    introduce(adapter, *created->entry, place, caller.pid, handle->file->as_of());
                 handle->node = KernelNode(entry.ino);
                 arm(adapter, opened_by, open_info, handle);
                 const auto answer = [&adapter, claimed, entry, open_info, handle] {
                     if (fuse_reply_create(claimed, &entry, &open_info) != -ENOENT) return;
                     disarm(adapter, handle);
-                    adapter.cache.forgotten(KernelNode(entry.ino), 1);
+                    adapter.forget(KernelNode(entry.ino), 1);
                 };
                 // Another node or another door has made the file since the kernel looked. It takes it for new, and sends
                 // no truncation.
@@ -171,11 +184,11 @@ void do_create(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t,
         return adapter.early.check_inputs_of(thread);
     };
     // Without O_EXCL nobody asks who has made the file.
-    if (mode.exclusive ? adapter.repeats.answer_new(order, FileId(parent), name, mode.open)
-                       : adapter.repeats.answer_applied(order, FileId(parent), name, mode.open)) {
+    if (mode.exclusive ? adapter.repeats.answer_new(order, *directory, name, mode.open)
+                       : adapter.repeats.answer_applied(order, *directory, name, mode.open)) {
         return;
     }
-    adapter.files.create(std::move(order), FileId(parent), name, mode);
+    adapter.files.create(std::move(order), *directory, name, mode);
 }
 
 void do_mknod(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t mode, dev_t) {
@@ -185,11 +198,12 @@ void do_mknod(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t mo
         return;
     }
     const Caller caller = caller_of(request);
+    const auto directory = directory_of(request, parent);
+    if (!directory) return;
     const auto reply = adapter.interrupts.watch(request);
-    Order order =
-        order_of(caller, answer_entry(adapter, reply, NodeName::of(FileId(parent), name)));
-    if (adapter.repeats.answer_new(order, FileId(parent), name)) return;
-    adapter.files.create(std::move(order), FileId(parent), name, {.exclusive = true});
+    Order order = order_of(caller, answer_entry(adapter, reply, {KernelNode(parent), name}));
+    if (adapter.repeats.answer_new(order, *directory, name)) return;
+    adapter.files.create(std::move(order), *directory, name, {.exclusive = true});
 }
 
 void read_now(MountAdapter& adapter, fuse_req_t request, const HandlePtr& handle, std::size_t size,
@@ -197,7 +211,8 @@ void read_now(MountAdapter& adapter, fuse_req_t request, const HandlePtr& handle
     // A change since the open, of which the kernel does not know: it would cut the new content to
     // the old size.
     const auto& old = handle->file->as_opened();
-    if (handle->cached && old && adapter.cache.has_size_of(handle->node, *handle->file)) {
+    if (handle->cached && old && !handle->file->is_reused() &&
+        adapter.cache.has_size_of(handle->node, *handle->file)) {
         const auto from = std::min<std::size_t>(static_cast<std::size_t>(offset), old->size());
         fuse_reply_buf(request, old->data() + from, std::min(size, old->size() - from));
         return;
@@ -244,12 +259,17 @@ void do_write(fuse_req_t request, fuse_ino_t, const char* bytes, std::size_t siz
             if (reply->claim())
                 fuse_reply_write(reply->request(), std::min<std::size_t>(*written, size));
         };
-        if (adapter.repeats.answer_write(*handle->file, {bytes, size},
+        if (adapter.repeats.answer_write(*handle->file->current(), {bytes, size},
                                          static_cast<std::uint64_t>(offset), appends, repeated))
             return;
     }
     WriteMode mode;
-    mode.before_commit = Connection::note_of_change();
+    mode.before_commit = [&adapter, node = handle->node,
+                          note = Connection::note_of_change()](const UncommittedChange& change) {
+        if (note) note(change);
+        adapter.cache.wrote(node, change.version);
+    };
+    mode.path = path_of(adapter, handle);
     mode.truncate = held;
     mode.append = appends && !held && !handle->file->is_virtual();
     auto at = static_cast<std::uint64_t>(offset);
@@ -264,10 +284,8 @@ void do_write(fuse_req_t request, fuse_ino_t, const char* bytes, std::size_t siz
         held ? adapter.held.published(other)
              : adapter.publish_truncation(other, [](const Status&) {});
     }
-    adapter.cache.write_begins(handle->node);
     adapter.files.write(*handle->file, at, std::move(data), mode,
                         [&adapter, reply, held, size, handle](Result<std::uint32_t> written) {
-                            adapter.cache.write_ended(handle->node, written.has_value());
                             // The truncation that travels with a refused write is not refused; with
                             // one that may still happen it goes along.
                             if (held && !written && written.error().code != Errno::TimedOut) {
@@ -292,9 +310,9 @@ FileSystem::Done<void> with_earlier_writes(MountAdapter& adapter, const HandlePt
         const bool is_discarded = adapter.handles.take_discard(*handle);
         if (!handle->is_restored || !(is_discarded || is_sent_again)) return done({});
         const Continuation earlier(adapter.files);
-        const OpenFile& file = *handle->file;
-        earlier.confirm({file.opened_version(), earlier.is_configuration(file.id()), is_discarded},
-                        done);
+        const auto file = handle->file->current();
+        earlier.confirm(
+            {file->opened_version(), earlier.is_configuration(file->id()), is_discarded}, done);
     };
 }
 

@@ -64,6 +64,7 @@ bool HeldTruncations::hold(const Caller& caller, FileId id) {
     if (age > kBetweenHalves) return false;
     if (!handle || handle->file->id() != id || handle->hold != Handle::Hold::None) return false;
     handle->set_hold(Handle::Hold::Held);
+    handle->file->overwrite();
     add_holder(handle);
     count_.fetch_add(1, std::memory_order_relaxed);
     return true;

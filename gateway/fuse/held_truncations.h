@@ -32,8 +32,8 @@
 #include <vector>
 
 #include "gateway/file_system/file_system.h"
-#include "gateway/fuse/kernel_cache.h"
 #include "gateway/fuse/mount_memory.h"
+#include "gateway/fuse/name_table.h"
 #include "store/base/mutex.h"
 
 namespace cfsgate::gateway::fuse {

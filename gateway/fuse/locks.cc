@@ -56,6 +56,13 @@ void unlock(MountAdapter& adapter, fuse_req_t request, const LockRequest& what) 
     fuse_reply_err(request, done ? 0 : ENOLCK);
 }
 
+void take_lock(MountAdapter& adapter, fuse_req_t request, const fuse_file_info* info,
+               const LockRequest& wanted, bool waits) {
+    const HandlePtr handle = handle_of(adapter, info);
+    if (handle->file->is_reused()) return reply_error(request, fail(Errno::StaleHandle).value());
+    adapter.locks.lock(request, handle, wanted, waits);
+}
+
 void do_setlk(fuse_req_t request, fuse_ino_t, fuse_file_info* info, struct flock* lock, int sleep) {
     MountAdapter& adapter = begin(request);
     const LockType type = lock->l_type == F_WRLCK ? LockType::Exclusive : LockType::Shared;
@@ -63,7 +70,7 @@ void do_setlk(fuse_req_t request, fuse_ino_t, fuse_file_info* info, struct flock
     wanted.range = to_range(*lock);
     wanted.pid = lock->l_pid;
     if (lock->l_type == F_UNLCK) return unlock(adapter, request, wanted);
-    adapter.locks.lock(request, handle_of(adapter, info), wanted, sleep != 0);
+    take_lock(adapter, request, info, wanted, sleep != 0);
 }
 
 void do_flock(fuse_req_t request, fuse_ino_t, fuse_file_info* info, int operation) {
@@ -72,7 +79,7 @@ void do_flock(fuse_req_t request, fuse_ino_t, fuse_file_info* info, int operatio
     LockRequest wanted = to_request(request, info, LockOwner::Kind::WholeFile, type);
     wanted.pid = fuse_req_ctx(request)->pid;
     if ((operation & LOCK_UN) != 0) return unlock(adapter, request, wanted);
-    adapter.locks.lock(request, handle_of(adapter, info), wanted, (operation & LOCK_NB) == 0);
+    take_lock(adapter, request, info, wanted, (operation & LOCK_NB) == 0);
 }
 
 }  // namespace

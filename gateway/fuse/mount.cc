@@ -56,10 +56,11 @@ public:
         loop_ = std::make_unique<RequestLoop>(session_, *to_kernel_);
         connection_ = find_connection(mount_point_);
         if (to_kernel_->is_taken_over()) adapter_.restore();
-        adapter_.files.add_invalidation_sink([this](const std::vector<store::Change>& changes) {
-            adapter_.handles.changed(changes);
-            adapter_.held.changed(changes);
-            adapter_.cache.changed(changes);
+        adapter_.files.add_invalidation_sink(
+            [this](const std::vector<store::Change>& changes) { adapter_.changed(changes); });
+        adapter_.files.add_transfer_sink([this] {
+            adapter_.handles.note_transfer();
+            adapter_.nodes.note_transfer();
         });
         Continuation(adapter_.files).observe_discards([this](Version kept) {
             to_kernel_->note_discard(kept);
@@ -69,8 +70,12 @@ public:
     }
 
     int serve() override {
-        adapter_.repeats.begin();
-        if (to_kernel_->is_taken_over()) adapter_.cache.resume();
+        adapter_.repeats.begin([this](KernelNode node) {
+            std::vector<FileId> files{adapter_.nodes.occupant(node).value_or(file_of(node))};
+            for (const HandlePtr& handle : adapter_.handles.open_on(node))
+                files.push_back(handle->file->id());
+            return files;
+        });
         to_kernel_->memory().name().successor = 0;
         to_kernel_->memory().name().served_by = ::getpid();
         to_kernel_->memory().name().unserved_since = 0;

@@ -62,19 +62,19 @@ std::uint64_t MountMemory::begin_gap(std::uint64_t version) const {
 void MountMemory::end_gap(std::uint64_t version) const {
     const std::uint64_t began = layout_->gap_began_at;
     if (began == 0) return;
-    if (NameTable* const table = name_table()) table->gaps_count = layout_->gaps_count + 1;
+    if (NameRegion* const table = name_table()) table->gaps_count = layout_->gaps_count + 1;
     layout_->gaps[layout_->gaps_count++ % kGaps] = {began, version};
     layout_->gap_began_at = 0;
 }
 
-MountMemory::NameTable* MountMemory::name_table() const {
+MountMemory::NameRegion* MountMemory::name_table() const {
     if (layout_->removed_used > kRemovedBeforeNames) return nullptr;
     void* const start = static_cast<char*>(name_map_) + (kNameTableOffset - kNameMapOffset);
-    return static_cast<NameTable*>(start);
+    return static_cast<NameRegion*>(start);
 }
 
 Slots<NameSlot> MountMemory::names() const {
-    NameTable* const table = name_table();
+    NameRegion* const table = name_table();
     if (table == nullptr) return {nullptr, 0, no_names_};
     if (table->format != kNameTableFormat || table->gaps_count < layout_->gaps_count) {
         for (std::uint32_t i = std::min(table->used.load(), kNames); i > 0; --i) {

@@ -84,9 +84,10 @@ struct HandleSlot {
         // Releases before 0.4.0 ignore these.
         kDisplaced = 32,  ///< OpenFile::is_displaced()
         kEarly = 64,      ///< early_readers.h
-        // Releases before 0.5.0 ignore this.
-        kDiscarded =
-            128  ///< since the last flush, a state transfer has discarded a write to the file
+        // Releases before 0.5.0 ignore these.
+        /// Since the last flush, a state transfer has discarded a write to the file.
+        kDiscarded = 128,
+        kReused = 256  ///< OpenFile::is_reused()
     };
 
     std::atomic<std::uint64_t> number;  ///< by which the kernel names it
@@ -122,7 +123,10 @@ static_assert(sizeof(LockSlot) == 64);
 
 /// A file that was removed and is still open. Its content lies in the same descriptor, behind the slots.
 struct RemovedSlot {
-    std::atomic<std::uint64_t> number;  ///< 1 while it is in use
+    /// The values of `number`. Releases before 0.5.0 know only the first, and take the others for it.
+    enum Removal : std::uint8_t { kThroughThisMount = 1, kElsewhere = 2, kByStateTransfer = 3 };
+
+    std::atomic<std::uint64_t> number;
     std::uint64_t file;
     std::uint64_t version;
     std::uint64_t bytes;
@@ -133,11 +137,17 @@ struct RemovedSlot {
 };
 static_assert(sizeof(RemovedSlot) == 48);
 
-/// A node that the kernel holds, and its name (node_names.h).
+/// A node that the kernel holds, and its name (nodes.h).
 struct NameSlot {
-    /// Releases before 0.4.0 ignore the last two. The bits from kReuse up count the directories that
-    /// had this number before a state transfer.
-    enum Flag : std::uint32_t { kFile = 1, kFollowed = 2, kDisplaced = 4, kReuse = 1U << 16 };
+    enum Flag : std::uint32_t {
+        kFile = 1,
+        kFollowed = 2,  ///< Nodes::State::is_shared
+        kReused = 4,    ///< the number of the entry that it was made for
+        /// No node, but a thread's pending retry (open_retries.h), with the node that it has found in
+        /// `name_hash`. Releases before 0.5.0 take it for a node that the kernel never asks about.
+        kRetry = 8,
+        kGeneration = 1U << 16  ///< from this bit up, release 0.4.0 counts the node's generations
+    };
 
     std::atomic<std::uint64_t> number;  ///< the node
     std::uint64_t parent;
@@ -267,7 +277,7 @@ private:
 
     /// Layout 1 has a fixed size, so this table takes the place of the last removed files' content.
     /// Releases that do not know it can then still take the mount over.
-    struct NameTable {
+    struct NameRegion {
         std::uint32_t format;
         std::uint32_t gaps_count;  ///< lags behind the layout's once such a release has served
         std::atomic<std::uint32_t> used;
@@ -275,12 +285,12 @@ private:
     };
     static constexpr std::uint32_t kNameTableFormat = 1;
     static constexpr std::uint32_t kRemovedBeforeNames = 1016;
-    static constexpr std::size_t kNameTableOffset = kBytes - sizeof(NameTable);
+    static constexpr std::size_t kNameTableOffset = kBytes - sizeof(NameRegion);
     /// Where its mapping starts: a multiple of every page size.
     static constexpr std::size_t kNameMapOffset = kNameTableOffset / 65536 * 65536;
-    static_assert(sizeof(NameTable) == (kRemoved - kRemovedBeforeNames) * limits::kFileBytesMax);
+    static_assert(sizeof(NameRegion) == (kRemoved - kRemovedBeforeNames) * limits::kFileBytesMax);
 
-    NameTable* name_table() const;
+    NameRegion* name_table() const;
 
     off_t place_of(const RemovedSlot& slot) const {
         const auto index = static_cast<std::size_t>(&slot - layout_->removed);

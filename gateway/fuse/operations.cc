@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "gateway/fuse/bound_files.h"
 #include "gateway/fuse/callback.h"
+#include "gateway/fuse/targets.h"
 #include "gateway/fuse/translate.h"
 
 namespace cfsgate::gateway::fuse {
@@ -15,37 +15,35 @@ namespace {
 
 // --- Names ---
 
-/// True if it has answered. A creation needs no such check, because the kernel looks its name up first.
-bool refuse_if_displaced(MountAdapter& adapter, fuse_req_t request, fuse_ino_t directory) {
-    if (!adapter.cache.is_displaced(KernelNode(directory))) return false;
-    fuse_reply_err(request, ESTALE);
-    return true;
-}
-
 void do_lookup(fuse_req_t request, fuse_ino_t parent, const char* name) {
     MountAdapter& adapter = begin(request);
-    if (refuse_if_displaced(adapter, request, parent)) return;
-    const auto found = adapter.files.lookup(caller_of(request), FileId(parent), name);
-    if (!found) return reply_error(request, found.error());
-    const NodeName place = NodeName::of(FileId(parent), name);
-    if (!adapter.held.pending(found->id)) return reply_entry(adapter, request, *found, place);
+    const Caller caller = caller_of(request);
+    const auto directory = directory_of(request, parent);
+    if (!directory) return;
+    const auto found = adapter.files.lookup(caller, *directory, name);
+    if (!found) {
+        adapter.retries.found_nothing(caller.pid);
+        return reply_error(request, found.error());
+    }
+    const NodeName place{KernelNode(parent), name};
+    if (!adapter.held.pending(found->id))
+        return reply_entry(adapter, request, *found, place, *caller.as_of);
     // The request that has waited sees the result of the other one.
-    const auto again = [&adapter, caller = caller_of(request), parent, name = std::string(name),
+    const auto again = [&adapter, caller, directory, name = place.name,
                         answer = answer_entry(adapter, adapter.interrupts.watch(request), place)] {
-        answer(adapter.files.lookup(caller, FileId(parent), name));
+        answer(adapter.files.lookup(caller, *directory, name));
     };
     if (!adapter.held.wait(found->id, again)) again();
 }
 
 void do_forget(fuse_req_t request, fuse_ino_t ino, std::uint64_t count) {
-    adapter_of(request).cache.forgotten(KernelNode(ino), count);
+    adapter_of(request).forget(KernelNode(ino), count);
     fuse_reply_none(request);
 }
 
 void do_forget_multi(fuse_req_t request, std::size_t count, fuse_forget_data* forgets) {
-    KernelCache& cache = adapter_of(request).cache;
     for (std::size_t i = 0; i < count; ++i)
-        cache.forgotten(KernelNode(forgets[i].ino), forgets[i].nlookup);
+        adapter_of(request).forget(KernelNode(forgets[i].ino), forgets[i].nlookup);
     fuse_reply_none(request);
 }
 
@@ -58,26 +56,31 @@ void do_readlink(fuse_req_t request, fuse_ino_t ino) {
 void do_mkdir(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t) {
     MountAdapter& adapter = begin(request);
     const Caller caller = caller_of(request);
+    const auto directory = directory_of(request, parent);
+    if (!directory) return;
     const auto reply = adapter.interrupts.watch(request);
-    const auto answer = [&adapter, caller, reply, place = NodeName::of(FileId(parent), name)](
+    const auto answer = [&adapter, caller, reply, place = NodeName{KernelNode(parent), name}](
                             const Result<Attributes>& made) {
         if (!made) return reply->error(made.error().code);
+        const bool is_answered = reply->by([&](fuse_req_t claimed) {
+            reply_entry(adapter, claimed, *made, place, adapter.files.numbers().now());
+        });
         // A tool takes a lock under a timer, whose signal ends the wait.
-        if (!reply->by([&](fuse_req_t claimed) { reply_entry(adapter, claimed, *made, place); }))
-            adapter.files.drop_unowned_lock(caller, made->id);
+        if (!is_answered) adapter.files.drop_unowned_lock(caller, made->id);
     };
     Order order = order_of(caller, FileSystem::Done<Attributes>(answer));
-    if (adapter.repeats.answer_new(order, FileId(parent), name)) return;
-    adapter.files.make_directory(std::move(order), FileId(parent), name);
+    if (adapter.repeats.answer_new(order, *directory, name)) return;
+    adapter.files.make_directory(std::move(order), *directory, name);
 }
 
 void remove(fuse_req_t request, fuse_ino_t parent, const char* name, FileKind kind) {
     MountAdapter& adapter = begin(request);
-    if (refuse_if_displaced(adapter, request, parent)) return;
     const Caller caller = caller_of(request);
+    const auto directory = directory_of(request, parent);
+    if (!directory) return;
     Order order = order_of(caller, answer_status(adapter.interrupts.watch(request)));
-    if (adapter.repeats.answer_removal(order, FileId(parent), name)) return;
-    adapter.files.remove(std::move(order), FileId(parent), name, kind);
+    if (adapter.repeats.answer_removal(order, *directory, name)) return;
+    adapter.files.remove(std::move(order), *directory, name, kind);
 }
 
 void do_unlink(fuse_req_t request, fuse_ino_t parent, const char* name) {
@@ -91,8 +94,6 @@ void do_rmdir(fuse_req_t request, fuse_ino_t parent, const char* name) {
 void do_rename(fuse_req_t request, fuse_ino_t parent, const char* name, fuse_ino_t new_parent,
                const char* new_name, unsigned flags) {
     MountAdapter& adapter = begin(request);
-    if (refuse_if_displaced(adapter, request, parent)) return;
-    if (refuse_if_displaced(adapter, request, new_parent)) return;
     // The kernel has found that RENAME_NOREPLACE's target is missing; the operation that peers know
     // cannot carry the condition.
     if (flags != 0) {
@@ -100,39 +101,56 @@ void do_rename(fuse_req_t request, fuse_ino_t parent, const char* name, fuse_ino
         return;
     }
     const Caller caller = caller_of(request);
-    const auto reply = adapter.interrupts.watch(request);
-    // An editor moves the old file aside like this. A bind mount must stay with the path.
-    const bool is_backup = parent == new_parent && new_name == std::string(name) + "~";
+    const auto directory = directory_of(request, parent);
+    if (!directory) return;
+    const auto target = directory_of(request, new_parent);
+    if (!target) return;
     const auto done =
-        [&adapter, reply, is_backup, from = NodeName::of(FileId(parent), name),
-         to = NodeName::of(FileId(new_parent), new_name)](const Result<ChangeEffect>& renamed) {
+        [&adapter, reply = adapter.interrupts.watch(request),
+         from = NodeName{KernelNode(parent), name},
+         to = NodeName{KernelNode(new_parent), new_name}](const Result<ChangeEffect>& renamed) {
             if (!renamed) return reply->error(renamed.error().code);
-            if (!is_backup) adapter.cache.renamed_here(renamed->id, renamed->version, from, to);
-            reply->success();
+            // The kernel moves its entry only if it hears of the success.
+            reply->by([&](fuse_req_t claimed) {
+                adapter.nodes.renamed_here(renamed->id, from, to);
+                fuse_reply_err(claimed, 0);
+            });
         };
     Order order = order_of(caller, FileSystem::Done<ChangeEffect>(done));
-    if (adapter.repeats.answer_rename(order, FileId(parent), name, FileId(new_parent), new_name))
-        return;
-    adapter.files.rename(std::move(order), FileId(parent), name, FileId(new_parent), new_name);
+    if (adapter.repeats.answer_rename(order, *directory, name, *target, new_name)) return;
+    adapter.files.rename(std::move(order), *directory, name, *target, new_name);
 }
 
 // --- Attributes ---
 
+/// A node whose path is empty still has attributes, as a removed directory has on any file system. For a
+/// file, the request may be the permission check of an open, and an error would use up its only retry.
+void reply_last_attributes(MountAdapter& adapter, fuse_req_t request, KernelNode node,
+                           const Error& error) {
+    Nodes::State state = adapter.nodes.state(node);
+    if (error.code != Errno::StaleHandle || !state.told || (state.is_file && !state.is_named))
+        return reply_error(request, error);
+    state.told->nlink = 0;
+    reply_attributes(request, node, *state.told);
+}
+
 void do_getattr(fuse_req_t request, fuse_ino_t ino, fuse_file_info* info) {
     MountAdapter& adapter = begin(request);
     const KernelNode node(ino);
-    const auto meant =
-        file_to_describe(adapter, caller_of(request), node, info != nullptr ? info->fh : 0);
-    if (!meant) return reply_error(request, meant.error());
-    const FileId id = *meant;
-    if (!adapter.held.pending(id)) {
-        return reply_attributes(request, node, adapter.files.attributes(id));
+    const auto meant = file_to_describe(adapter, fuse_req_ctx(request)->pid, node,
+                                        info != nullptr ? info->fh : 0, AttributeUse::Read);
+    if (!meant) return reply_last_attributes(adapter, request, node, meant.error());
+    const Target file = *meant;
+    if (!adapter.held.pending(file.id)) {
+        const auto found = adapter.files.attributes(file.id, file.as_of);
+        if (!found) return reply_last_attributes(adapter, request, node, found.error());
+        return reply_attributes(request, node, found);
     }
-    const auto later = [&adapter, id,
+    const auto later = [&adapter, file,
                         answer = answer_attributes(adapter.interrupts.watch(request), node)] {
-        answer(adapter.files.attributes(id));
+        answer(adapter.files.attributes(file.id, file.as_of));
     };
-    if (!adapter.held.wait(id, later)) later();
+    if (!adapter.held.wait(file.id, later)) later();
 }
 
 void set_size(MountAdapter& adapter, const Caller& caller, const ReplyPtr& reply, KernelNode node,
@@ -165,11 +183,12 @@ void set_size(MountAdapter& adapter, const Caller& caller, const ReplyPtr& reply
     // Both truncations in one step: nothing of the old content may come back.
     WriteMode mode;
     mode.truncate = true;
+    mode.path = path_of(adapter, handle);
     adapter.files.write(*handle->file, 0, std::string(size, '\0'), mode,
-                        [&adapter, reply, node, id, handle](Result<std::uint32_t> written) {
+                        [&adapter, reply, node, handle](Result<std::uint32_t> written) {
                             adapter.held.published(handle);
                             if (!written) return reply->error(written.error().code);
-                            answer_attributes(reply, node)(adapter.files.attributes(id));
+                            answer_attributes(reply, node)(adapter.files.attributes(*handle->file));
                         });
 }
 
@@ -188,10 +207,12 @@ void do_setattr(fuse_req_t request, fuse_ino_t ino, struct stat* values, int to_
                 fuse_file_info* info) {
     MountAdapter& adapter = begin(request);
     const KernelNode node(ino);
-    const Caller caller = caller_of(request);
-    const auto meant = file_to_describe(adapter, caller, node, info != nullptr ? info->fh : 0);
+    Caller caller = caller_of(request);
+    const auto meant = file_to_describe(adapter, caller.pid, node, info != nullptr ? info->fh : 0,
+                                        AttributeUse::Change);
     if (!meant) return reply_error(request, meant.error());
-    const FileId id = *meant;
+    const FileId id = meant->id;
+    caller.as_of = meant->as_of;
     const auto reply = adapter.interrupts.watch(request);
     NewAttributes mode;
     if ((to_set & FUSE_SET_ATTR_MODE) != 0) mode.mode = values->st_mode;
@@ -237,11 +258,12 @@ constexpr std::size_t kListedNameBytesMax = 1024;
 /// Fills one reply of the kernel's size with entries.
 class ListingBuffer {
 public:
-    ListingBuffer(MountAdapter& adapter, fuse_req_t request, FileId directory, std::size_t size,
-                  bool plus)
+    ListingBuffer(MountAdapter& adapter, fuse_req_t request, KernelNode directory, Sequence as_of,
+                  std::size_t size, bool plus)
         : adapter_(adapter),
           request_(request),
           directory_(directory),
+          as_of_(as_of),
           bytes_(size, '\0'),
           plus_(plus) {}
 
@@ -258,7 +280,8 @@ public:
             if (needed > room) return false;
             fuse_entry_param param{};
             if (entry.attributes) {
-                param = introduce(adapter_, *entry.attributes, {NodeName::of(directory_, name)});
+                param = introduce(adapter_, *entry.attributes, {directory_, name},
+                                  fuse_req_ctx(request_)->pid, as_of_);
             } else {
                 param.attr.st_ino = entry.id.value();
                 param.attr.st_mode = S_IFDIR;
@@ -280,7 +303,8 @@ public:
 private:
     MountAdapter& adapter_;
     fuse_req_t request_;
-    FileId directory_;
+    KernelNode directory_;
+    Sequence as_of_;
     std::string bytes_;
     std::size_t used_ = 0;
     bool plus_;
@@ -288,10 +312,12 @@ private:
 
 void list(fuse_req_t request, fuse_ino_t ino, std::size_t size, off_t offset, bool plus) {
     MountAdapter& adapter = begin(request);
-    if (refuse_if_displaced(adapter, request, ino)) return;
-    ListingBuffer buffer(adapter, request, FileId(ino), size, plus);
+    const Caller caller = caller_of(request);
+    const auto directory = directory_of(request, ino, ESTALE);
+    if (!directory) return;
+    ListingBuffer buffer(adapter, request, KernelNode(ino), *caller.as_of, size, plus);
     const auto status =
-        adapter.files.readdir(caller_of(request), FileId(ino), static_cast<std::uint64_t>(offset),
+        adapter.files.readdir(caller, *directory, static_cast<std::uint64_t>(offset),
                               plus ? Listing::WithAttributes : Listing::NamesOnly,
                               [&](const DirectoryEntry& entry) { return buffer.add(entry); });
     if (!status) return reply_error(request, status.error());
@@ -299,9 +325,8 @@ void list(fuse_req_t request, fuse_ino_t ino, std::size_t size, off_t offset, bo
 }
 
 void do_opendir(fuse_req_t request, fuse_ino_t ino, fuse_file_info* info) {
-    const auto attributes = begin(request).files.attributes(FileId(ino));
-    if (!attributes) return reply_error(request, attributes.error());
-    fuse_reply_open(request, info);
+    begin(request);
+    if (directory_of(request, ino, ESTALE)) fuse_reply_open(request, info);
 }
 
 void do_readdir(fuse_req_t request, fuse_ino_t ino, std::size_t size, off_t offset,

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "gateway/fuse/connection.h"
-#include "gateway/fuse/kernel_cache.h"
 #include "store/model/limits.h"
 
 namespace cfsgate::gateway::fuse {
@@ -21,7 +20,7 @@ bool Repeats::is_in_doubt() const {
     return Connection::request_name().is_sent_again && from_before_.is_shared();
 }
 
-void Repeats::begin() {
+void Repeats::begin(const std::function<std::vector<FileId>(KernelNode)>& files_of) {
     began_in_sync_ = from_before_.is_in_sync();
     memory_.end_gap(from_before_.version().value());
     if (!from_before_.is_shared()) return;
@@ -31,12 +30,13 @@ void Repeats::begin() {
             slot.operation == FUSE_WRITE || slot.operation == FUSE_SETATTR;
         if (slot.number == 0 || slot.is_left == 0 || slot.version != 0 || !is_about_content)
             continue;
-        const FileId id = file_of(KernelNode(slot.file));
-        const auto now = files_.attributes(id);
-        if (!now || to_virtual(id) || !changed_in_gap(now->version, slot.since)) continue;
-        const auto file = from_before_.reopen({}, id, {.read = true});
-        changed_[id] = {from_before_.last_change_of_this_node(id),
-                        files_.read(*file, 0, limits::kFileBytesMax).value_or("")};
+        for (const FileId id : files_of(KernelNode(slot.file))) {
+            const auto now = files_.attributes(id);
+            if (!now || to_virtual(id) || !changed_in_gap(now->version, slot.since)) continue;
+            const auto file = from_before_.reopen({}, id, {.read = true});
+            changed_[id] = {from_before_.last_change_of_this_node(id),
+                            files_.read(*file, 0, limits::kFileBytesMax).value_or("")};
+        }
     }
 }
 
@@ -149,7 +149,7 @@ bool Repeats::answer_write(const OpenFile& file, std::string_view data, std::uin
             });
         return true;
     }
-    if (!is_in_doubt() || file.is_virtual()) return false;
+    if (!is_in_doubt() || file.is_virtual() || file.is_reused()) return false;
     if (!began_in_sync_) return give_up(done, name_of(file.id()));
     const auto found = changed_.find(file.id());
     if (found == changed_.end()) return false;

@@ -17,9 +17,11 @@
 #include <unordered_map>
 #include <unordered_set>
 #include <utility>
+#include <vector>
 
 #include "gateway/file_system/continuation.h"
 #include "gateway/fuse/mount_memory.h"
+#include "gateway/fuse/name_table.h"
 #include "store/base/log.h"
 #include "store/base/mutex.h"
 
@@ -31,8 +33,9 @@ class Repeats {
 public:
     Repeats(FileSystem& files, const MountMemory& memory, Logger log)
         : files_(files), from_before_(files), memory_(memory), log_(std::move(log)) {}
-    /// The tree is up to date, and requests come from now on.
-    void begin();
+    /// The tree is up to date, and requests come from now on. `files_of` lists the files that a write or a
+    /// truncation on a node can have reached.
+    void begin(const std::function<std::vector<FileId>(KernelNode)>& files_of);
 
     /// An entry that was not there before. `open`: the file is to be opened.
     bool answer_new(const Order& order, FileId parent, const std::string& name,

@@ -34,7 +34,8 @@ Caller caller_of(fuse_req_t request) {
             .gid = context->gid,
             .pid = context->pid,
             .groups = &adapter_of(request).groups,
-            .door = store::Door::Mount};
+            .door = store::Door::Mount,
+            .as_of = adapter_of(request).files.numbers().now()};
 }
 
 struct stat to_stat(const Attributes& attributes) {
@@ -54,15 +55,28 @@ struct stat to_stat(const Attributes& attributes) {
 }
 
 fuse_entry_param introduce(MountAdapter& adapter, const Attributes& attributes,
-                           const Naming& naming) {
-    const Introduction introduction = adapter.cache.introduce(attributes, naming);
+                           const NodeName& name, pid_t thread, Sequence as_of) {
+    // The second try of an open must follow a look-up of its own, and thread 0 may always be making one.
+    const bool is_uncached =
+        attributes.kind == FileKind::File && (thread == 0 || adapter.retries.of(thread));
+    const auto [node, generation] = adapter.nodes.introduce(attributes, name, as_of, is_uncached);
+    if (is_uncached) adapter.retries.looked_up(thread, node);
+    adapter.cache.told(node, attributes);
     fuse_entry_param entry{};
-    entry.ino = introduction.node.value();
-    entry.generation = introduction.generation;
+    entry.ino = node.value();
+    entry.generation = generation;
     entry.attr = to_stat(attributes);
     entry.attr_timeout = attribute_timeout(attributes);
-    entry.entry_timeout = introduction.name_seconds;
+    entry.entry_timeout = is_uncached ? 0.0 : kAttributeSeconds;
     return entry;
+}
+
+std::optional<FileId> directory_of(fuse_req_t request, fuse_ino_t node, int if_missing) {
+    const auto found = adapter_of(request).nodes.occupant(KernelNode(node));
+    if (found) return *found;
+    const Errno code = found.error().code;
+    fuse_reply_err(request, code == Errno::NotFound ? if_missing : to_file_error(code));
+    return {};
 }
 
 void reply_error(fuse_req_t request, const Error& error) {
@@ -71,18 +85,22 @@ void reply_error(fuse_req_t request, const Error& error) {
 
 void reply_attributes(fuse_req_t request, KernelNode node, const Result<Attributes>& attributes) {
     if (!attributes) return reply_error(request, attributes.error());
-    const bool may_cache = adapter_of(request).cache.told(node, *attributes);
+    MountAdapter& adapter = adapter_of(request);
+    const Nodes::State state = adapter.nodes.state(node);
+    const bool is_own = attributes->id == state.own;
+    adapter.nodes.told(node, *attributes);
+    if (is_own) adapter.cache.told(node, *attributes);
+    // Otherwise the next caller may mean another file.
+    const bool may_cache = is_own && attributes->nlink > 0 && !state.is_shared;
     const struct stat out = to_stat(*attributes);
     fuse_reply_attr(request, &out, may_cache ? attribute_timeout(*attributes) : 0.0);
 }
 
 void reply_entry(MountAdapter& adapter, fuse_req_t request, const Attributes& attributes,
-                 NodeName name) {
+                 const NodeName& name, Sequence as_of) {
     const fuse_entry_param entry =
-        introduce(adapter, attributes, {name, fuse_req_ctx(request)->pid});
-    if (fuse_reply_entry(request, &entry) == -ENOENT) {
-        adapter.cache.forgotten(KernelNode(entry.ino), 1);
-    }
+        introduce(adapter, attributes, name, fuse_req_ctx(request)->pid, as_of);
+    if (fuse_reply_entry(request, &entry) == -ENOENT) adapter.forget(KernelNode(entry.ino), 1);
 }
 
 FileSystem::Done<void> answer_status(const ReplyPtr& reply) {
@@ -98,9 +116,11 @@ FileSystem::Done<Attributes> answer_attributes(const ReplyPtr& reply, KernelNode
 
 FileSystem::Done<Attributes> answer_entry(MountAdapter& adapter, const ReplyPtr& reply,
                                           NodeName name) {
-    return [&adapter, reply, name](Result<Attributes> attributes) {
+    return [&adapter, reply, name = std::move(name)](Result<Attributes> attributes) {
         if (!attributes) return reply->error(attributes.error().code);
-        reply->by([&](fuse_req_t request) { reply_entry(adapter, request, *attributes, name); });
+        reply->by([&](fuse_req_t request) {
+            reply_entry(adapter, request, *attributes, name, adapter.files.numbers().now());
+        });
     };
 }
 

@@ -23,13 +23,14 @@ public:
     }
 
     std::vector<gid_t> groups_of(const Caller&) const override { return identity_.groups; }
-    Caller caller() const {
+    Caller caller(std::optional<Sequence> as_of = {}) const {
         return {.uid = identity_.uid,
                 .gid = identity_.gid,
                 .groups = this,
                 .restriction = restriction_ ? &*restriction_ : nullptr,
                 .door = door_,
-                .host = host_};
+                .host = host_,
+                .as_of = as_of};
     }
     const Identity& identity() const { return identity_; }
 

@@ -68,7 +68,6 @@ add_library(cfsgate_nfs STATIC
   nfs/adapter.cc
   nfs/connection.cc
   nfs/file_handle.cc
-  nfs/handle_generations.cc
   nfs/lock_clients.cc
   nfs/lock_manager.cc
   nfs/mount3.cc

@@ -5,7 +5,6 @@
 #include <random>
 
 #include "gateway/nfs/file_handle.h"
-#include "gateway/nfs/handle_generations.h"
 
 namespace cfsgate::gateway::nfs {
 namespace {
@@ -52,17 +51,15 @@ ExportAdapter::ExportAdapter(FileSystem& served, ExportRules export_rules, Logge
 Result<FileId> ExportAdapter::id_of(const nfs_fh3& handle) const {
     const FileHandle decoded =
         CFSGATE_TRY(decode_handle({handle.data.data_val, handle.data.data_len}));
-    const std::uint64_t issuer =
-        decoded.file_system - (generations ? generations->generation_of(decoded.id) : 0);
+    const std::uint64_t issuer = decoded.file_system - files.numbers().generation_of(decoded.id);
     // Mounts from before the node joined its cluster go on.
     if (issuer == file_system || files.was_id(issuer)) return decoded.id;
     return fail(Errno::StaleHandle, "file handle: belongs to another file system");
 }
 
-std::string ExportAdapter::handle_of(FileId id) const {
-    if (!generations) return encode_handle(file_system, id);
-    generations->record(id);
-    return encode_handle(file_system + generations->generation_of(id), id);
+std::string ExportAdapter::handle_of(FileId id, Sequence as_of) const {
+    const auto generation = files.numbers().issue(id, as_of);
+    return encode_handle(generation ? file_system + *generation : file_system - 1, id);
 }
 
 Attributes ExportAdapter::as_seen(const Request& request, const Attributes& attributes) {

@@ -29,7 +29,6 @@ inline constexpr std::string_view kExportPath = "/etc/pve";
 inline constexpr std::uint32_t kTransferBytesMax = 1U << 20;
 
 struct Connection;
-class HandleGenerations;
 class LockManager;
 
 struct Request {
@@ -40,8 +39,9 @@ struct Request {
     ServedAsPtr as;
     std::string_view arguments;        ///< borrowed until the procedure returns
     const Connection* from = nullptr;  ///< borrowed likewise
+    Sequence as_of = {};               ///< before its handles were checked
 
-    Caller caller() const { return as->caller(); }
+    Caller caller() const { return as->caller(as_of); }
 };
 
 /// A whole reply with its RPC header; `data`, where there is some, follows `head` and a padding to
@@ -103,8 +103,6 @@ struct ExportAdapter {
     const std::uint64_t file_system;
     RecentCreates creates;
     std::shared_ptr<LockManager> locks;
-    /// A handle holds the sum of the file system ID and its file's generation. May be null.
-    std::shared_ptr<HandleGenerations> generations;
     VirtualTexts virtual_texts;
     SillyRenames silly_renames;
     bool clients_cache_names = true;  ///< see ServerOptions
@@ -120,7 +118,9 @@ struct ExportAdapter {
 
     /// Errors: as decode_handle(); StaleHandle for a handle of another file system.
     Result<FileId> id_of(const nfs_fh3& handle) const;
-    std::string handle_of(FileId id) const;
+    /// A handle holds the sum of the file system ID and its file's generation. It is stale from the
+    /// start if the number was reused after `as_of`.
+    std::string handle_of(FileId id, Sequence as_of) const;
     /// For a virtual file, the attributes of its kept text.
     Attributes as_seen(const Request& request, const Attributes& attributes);
     /// Also for a removed file that is still usable.

@@ -47,7 +47,7 @@ Answer mount_mnt(const ExportAdapterPtr& adapter, const Request& request) {
     if (adapter->mounted.size() < kMountsListedMax) {
         adapter->mounted[mount_key(request, path)] = {path, directory->id};
     }
-    std::string handle = adapter->handle_of(directory->id);
+    std::string handle = adapter->handle_of(directory->id, request.as_of);
     std::array<int, 1> flavors{RPC2_AUTH_SYS};
     mountres3_ok& ok = result.mountres3_u.mountinfo;
     ok.fhandle.fhandle3_val = handle.data();

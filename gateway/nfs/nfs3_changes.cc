@@ -35,10 +35,10 @@ DeferredCall to_deferred(const ExportAdapterPtr& adapter, const Request& request
     deferred.harmless_to_repeat = parts.harmless_to_repeat;
     deferred.failure = parts.failure;
     // Holds on to the adapter and to the caller's groups until it is answered.
-    deferred.run = [adapter, as = request.as, parts = std::move(parts)](const RequestKey& key,
-                                                                        Answered answered) {
+    deferred.run = [adapter, as = request.as, as_of = request.as_of, parts = std::move(parts)](
+                       const RequestKey& key, Answered answered) {
         Order order;
-        order.caller = as->caller();
+        order.caller = as->caller(as_of);
         order.note = [key, success = parts.success,
                       annotate = parts.annotate](const ChangeEffect& effect) {
             ReplyNote note{key, success(effect), {}, {}};
@@ -57,8 +57,8 @@ DeferredCall to_deferred(const ExportAdapterPtr& adapter, const Request& request
 }
 
 /// Attributes after a failure, where the caller may see them.
-wcc_data after_failure(const ExportAdapterPtr& adapter, const ServedAsPtr& as, FileId id) {
-    const auto attributes = adapter->files.attributes(as->caller(), id);
+wcc_data after_failure(const ExportAdapterPtr& adapter, const Caller& caller, FileId id) {
+    const auto attributes = adapter->files.attributes(caller, id);
     Around around;
     if (attributes) around.after = *attributes;
     return to_wcc(around, adapter->file_system);
@@ -80,8 +80,9 @@ Parts parts_about(const ExportAdapterPtr& adapter, const Request& request, FileI
     parts.success = [adapter, xid = request.xid](const ChangeEffect& effect) {
         return wcc_reply(xid, NFS3_OK, to_wcc(effect.directory, adapter->file_system));
     };
-    parts.failure = [adapter, as = request.as, xid = request.xid, id](nfsstat3 status) {
-        return wcc_reply(xid, status, after_failure(adapter, as, id));
+    parts.failure = [adapter, as = request.as, as_of = request.as_of, xid = request.xid,
+                     id](nfsstat3 status) {
+        return wcc_reply(xid, status, after_failure(adapter, as->caller(as_of), id));
     };
     return parts;
 }
@@ -111,7 +112,10 @@ std::function<std::string(const ChangeEffect&)> made(const ExportAdapterPtr& ada
         CREATE3resok& ok = result.CREATE3res_u.resok;
         std::string handle;
         if (effect.entry) {
-            handle = adapter->handle_of(effect.entry->id);
+            // It has no sequence yet inside its transaction, and none if the file was there.
+            const bool is_committed = effect.sequence != Sequence();
+            handle = adapter->handle_of(
+                effect.entry->id, is_committed ? effect.sequence : adapter->files.numbers().now());
             ok.obj.handle_follows = TRUE;
             ok.obj.post_op_fh3_u.handle.data.data_val = handle.data();
             ok.obj.post_op_fh3_u.handle.data.data_len = static_cast<u_int>(handle.size());
@@ -350,12 +354,12 @@ Answer nfs3_rename(const ExportAdapterPtr& adapter, const Request& request) {
         ok.todir_wcc = to_wcc(effect.target, adapter->file_system);
         return whole_reply(xid, result);
     };
-    parts.failure = [adapter, as = request.as, xid = request.xid, from = *from,
-                     to = *to](nfsstat3 status) {
+    parts.failure = [adapter, as = request.as, as_of = request.as_of, xid = request.xid,
+                     from = *from, to = *to](nfsstat3 status) {
         RENAME3res result{};
         result.status = status;
-        result.RENAME3res_u.resfail.fromdir_wcc = after_failure(adapter, as, from);
-        result.RENAME3res_u.resfail.todir_wcc = after_failure(adapter, as, to);
+        result.RENAME3res_u.resfail.fromdir_wcc = after_failure(adapter, as->caller(as_of), from);
+        result.RENAME3res_u.resfail.todir_wcc = after_failure(adapter, as->caller(as_of), to);
         return whole_reply(xid, result);
     };
     return to_deferred(adapter, request, std::move(parts));
@@ -393,8 +397,9 @@ Answer nfs3_commit(const ExportAdapterPtr& adapter, const Request& request) {
     if (!arguments) return BadArguments{};
     const auto id = adapter->id_of((*arguments)->file);
     if (!id) return refuse<COMMIT3res>(request, id.error());
-    const auto reply = [adapter, as = request.as, xid = request.xid, id = *id](nfsstat3 status) {
-        const wcc_data wcc = after_failure(adapter, as, id);
+    const auto reply = [adapter, as = request.as, as_of = request.as_of, xid = request.xid,
+                        id = *id](nfsstat3 status) {
+        const wcc_data wcc = after_failure(adapter, as->caller(as_of), id);
         if (status != NFS3_OK) return wcc_reply(xid, status, wcc);
         COMMIT3res result{};
         COMMIT3resok& ok = result.COMMIT3res_u.resok;

@@ -71,7 +71,7 @@ private:
         const Attributes seen = adapter_.as_seen(request_, *entry.attributes);
         out_.put_attributes(to_fattr3(seen, adapter_.file_system));
         out_.put(std::uint32_t{1});
-        out_.put_opaque(adapter_.handle_of(entry.id));
+        out_.put_opaque(adapter_.handle_of(entry.id, request_.as_of));
     }
 
     ExportAdapter& adapter_;

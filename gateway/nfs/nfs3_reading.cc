@@ -67,7 +67,7 @@ Answer nfs3_lookup(const ExportAdapterPtr& adapter, const Request& request) {
         result.LOOKUP3res_u.resfail.dir_attributes = about_directory;
         return reply_with(request.xid, result.status, result);
     }
-    std::string handle = adapter->handle_of(found->id);
+    std::string handle = adapter->handle_of(found->id, request.as_of);
     LOOKUP3resok& ok = result.LOOKUP3res_u.resok;
     ok.object = borrowed_handle(handle);
     ok.obj_attributes = to_post_op(*found, adapter->file_system);

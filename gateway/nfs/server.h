@@ -26,8 +26,6 @@ struct ServerLimits : StreamLimits {
     std::size_t all_work_bytes = 128UL << 20;
 };
 
-class HandleGenerations;
-
 struct ServerOptions {
     std::vector<SocketAddress> listen;
     /// Leaves out the addresses that this kernel does not have, as long as there is another one.
@@ -38,7 +36,6 @@ struct ServerOptions {
     std::chrono::milliseconds deadline{30000};  ///< then "try again later", where that does no harm
     ServerLimits limits;
     LockManagerOptions locks;
-    std::shared_ptr<HandleGenerations> generations;  ///< may be null
     /// False only if every client mounts with actimeo=0, and so checks a name at each use.
     bool clients_cache_names = true;
     bool paused = false;  ///< clients can connect, but their calls wait until resume()

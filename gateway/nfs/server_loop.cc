@@ -38,7 +38,6 @@ Server::Loop::Loop(FileSystem& files, ServerOptions options, Logger log)
       files_(files),
       options_(std::move(options)),
       adapter_(std::make_shared<ExportAdapter>(files, std::move(options_.rules), log_)) {
-    adapter_->generations = options_.generations;
     adapter_->networks = options_.networks;
     adapter_->clients_cache_names = options_.clients_cache_names;
     adapter_->locks = LockManager::make(files_, options_.locks, log_);

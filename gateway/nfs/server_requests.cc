@@ -180,7 +180,7 @@ KnownCredential Server::Loop::judge_credential(Connection& connection,
 void Server::Loop::serve(Connection& connection, const RpcCall& call,
                          Answer (*program)(const ExportAdapterPtr&, const Request&)) {
     Request request{call.xid, call.procedure, connection.id, connection.ip,
-                    nobody(), call.arguments, &connection};
+                    nobody(), call.arguments, &connection,   files_.numbers().now()};
     const KnownCredential* credential = nullptr;
     if (call.procedure != 0) {  // NULL is for everybody
         credential = &known(connection, call.credential);

@@ -71,7 +71,6 @@ Result<nfs::ServerOptions> to_server_options(const NfsOptions& options,
     out.policy = options.policy;
     out.deadline = deadline;
     out.paused = true;
-    out.generations = options.generations;
     out.locks.grace = options.grace;
     out.locks.rpcbind = options.rpcbind;
     if (!options.state_directory.empty()) {

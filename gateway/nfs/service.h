@@ -23,7 +23,6 @@ struct NfsOptions {
     std::chrono::seconds grace{45};  ///< for the locks of other hosts, after a restart
     bool rpcbind = false;
     std::string state_directory;
-    std::shared_ptr<nfs::HandleGenerations> generations;  ///< set once the store is open
 };
 
 /// Errors: Invalid, with a text that names the key.

@@ -4,8 +4,6 @@
 namespace cfsgate::gateway::nfs {
 namespace {
 
-constexpr std::uint64_t kBlockBytes = 4096;
-
 ftype3 to_type(FileKind kind) {
     switch (kind) {
         case FileKind::Directory: return NF3DIR;
@@ -71,7 +69,7 @@ fattr3 to_fattr3(const Attributes& attributes, std::uint64_t file_system) {
     out.uid = 0;
     out.gid = attributes.gid;
     out.size = attributes.size;
-    out.used = attributes.blocks * kBlockBytes;
+    out.used = attributes.blocks * kStatBlockBytes;
     out.fsid = file_system;
     out.fileid = attributes.id.value();
     out.atime = {attributes.mtime, 0};

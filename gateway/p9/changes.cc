@@ -13,9 +13,16 @@
 namespace cfsgate::gateway::p9 {
 namespace {
 
+/// A fid's caller, for a change that runs later.
+struct Asker {
+    explicit Asker(const Fid& fid) : served_as(fid.user->as), as_of(fid.as_of) {}
+    ServedAsPtr served_as;
+    Sequence as_of;
+};
+
 /// Keeps the caller until it is answered.
-Order order_of(const ServedAsPtr& as, FileSystem::Done<ChangeEffect> done) {
-    return {.caller = as->caller(),
+Order order_of(const Asker& as, FileSystem::Done<ChangeEffect> done) {
+    return {.caller = as.served_as->caller(as.as_of),
             .note = {},
             .done = [as, done = std::move(done)](
                         Result<ChangeEffect> effect) { done(std::move(effect)); },
@@ -105,15 +112,17 @@ Answer do_lcreate(Session& session, const Message& request, ByteReader& in) {
         opened->append = (flags & kOpenAppend) != 0;
         opened->changed = true;
         const bool cuts = (flags & kOpenTruncate) != 0 && effect.entry->size > 0;
+        if ((flags & kOpenTruncate) != 0) effect.file->overwrite();
         if (cuts && effect.file->mode().write) self.hold_cut(opened);
         fid->id = effect.entry->id;
+        fid->as_of = effect.file->as_of();
         self.open(*fid, std::move(opened), "/" + name);
         ByteWriter out;
         put_qid(out, *effect.entry);
         out.put(std::uint32_t{0});
         return Reply{out.take(), {}, 0};
     };
-    const auto start = [=, &files = session.files(), as = directory->user->as,
+    const auto start = [=, &files = session.files(), as = Asker(*directory),
                         parent = session.named(*directory)](const OutcomePtr& outcome) {
         const auto done = [&files, outcome, finish](const Result<ChangeEffect>& effect) {
             if (!effect) return outcome->give(refusal(effect.error()));
@@ -140,8 +149,9 @@ Answer do_write(Session& session, const Message& request, ByteReader& in) {
     if (bytes.empty()) return written(0);
     opened->used = opened->changed = true;
     const bool is_cut = session.truncations().take(*opened);
-    const WriteMode mode{.truncate = is_cut,
-                         .append = opened->append && !is_cut && !opened->file->is_virtual()};
+    WriteMode mode{.truncate = is_cut,
+                   .append = opened->append && !is_cut && !opened->file->is_virtual()};
+    mode.path.find = [&files = session.files(), path = fid->path] { return files.resolve(path); };
     if (is_cut && opened->append) offset = 0;
     std::string data;
     const std::size_t zeros = is_cut && offset <= limits::kFileBytesMax ? offset : 0;
@@ -288,8 +298,7 @@ Answer do_setattr(Session& session, const Message& request, ByteReader& in) {
     // This may be for the name or for a descriptor, so after a move neither file is safe to change.
     const FileId id = fid->opened ? fid->id : session.named(*fid);
     if (id != fid->id && session.files().attributes(fid->caller(), fid->id)) return refusal(ESTALE);
-    const auto start = [=, &files = session.files(),
-                        as = fid->user->as](const OutcomePtr& outcome) {
+    const auto start = [=, &files = session.files(), as = Asker(*fid)](const OutcomePtr& outcome) {
         files.set_attributes(order_of(as, answer_plainly(outcome)), id, wanted);
     };
     return session.change(request, start, {},
@@ -304,7 +313,7 @@ Answer do_mkdir(Session& session, const Message& request, ByteReader& in) {
     in.take_bytes(8);  // mode and group follow from the path
     if (!in.finish("Tmkdir")) return malformed(session);
     if (directory == nullptr) return refusal(EBADF);
-    return session.change(request, [=, &files = session.files(), as = directory->user->as,
+    return session.change(request, [=, &files = session.files(), as = Asker(*directory),
                                     parent = session.named(*directory)](const OutcomePtr& outcome) {
         files.make_directory(order_of(as, answer_qid(outcome)), parent, name);
     });
@@ -319,7 +328,7 @@ Answer do_mknod(Session& session, const Message& request, ByteReader& in) {
     if (!in.finish("Tmknod")) return malformed(session);
     if (directory == nullptr) return refusal(EBADF);
     if (!S_ISREG(mode) && (mode & S_IFMT) != 0) return refusal(EPERM);
-    return session.change(request, [=, &files = session.files(), as = directory->user->as,
+    return session.change(request, [=, &files = session.files(), as = Asker(*directory),
                                     parent = session.named(*directory)](const OutcomePtr& outcome) {
         files.create(order_of(as, answer_qid(outcome)), parent, name, {.exclusive = true});
     });
@@ -327,7 +336,7 @@ Answer do_mknod(Session& session, const Message& request, ByteReader& in) {
 
 namespace {
 
-Answer remove_entry(Session& session, const Message& request, const ServedAsPtr& as, FileId parent,
+Answer remove_entry(Session& session, const Message& request, const Asker& as, FileId parent,
                     const std::string& name, FileKind kind) {
     return session.change(request, [=, &files = session.files()](const OutcomePtr& outcome) {
         files.remove(order_of(as, answer_plainly(outcome)), parent, name, kind);
@@ -339,7 +348,7 @@ Answer rename_entry(Session& session, const Message& request, const Fid& from,
     const Finish follow = [path = from.path + "/" + name, new_path = to.path + "/" + new_name](
                               Session& self) { return self.follow_rename(path, new_path); };
     const auto start = [=, &files = session.files(), parent = session.named(from),
-                        into = session.named(to), as = from.user->as](const OutcomePtr& outcome) {
+                        into = session.named(to), as = Asker(from)](const OutcomePtr& outcome) {
         files.rename(order_of(as, answer_plainly(outcome, follow)), parent, name, into, new_name);
     };
     return session.change(request, start);
@@ -354,7 +363,7 @@ Answer do_unlinkat(Session& session, const Message& request, ByteReader& in) {
     if (!in.finish("Tunlinkat")) return malformed(session);
     if (directory == nullptr) return refusal(EBADF);
     const bool is_directory = (flags & kRemoveDirectory) != 0;
-    return remove_entry(session, request, directory->user->as, session.named(*directory), name,
+    return remove_entry(session, request, Asker(*directory), session.named(*directory), name,
                         is_directory ? FileKind::Directory : FileKind::File);
 }
 
@@ -362,8 +371,8 @@ Answer do_unlinkat(Session& session, const Message& request, ByteReader& in) {
 Answer do_remove(Session& session, const Message& request, ByteReader& in) {
     const auto number = in.take<std::uint32_t>();
     if (!in.finish("Tremove")) return malformed(session);
+    if (session.find(number) == nullptr) return refusal(EBADF);
     const auto fid = session.remove(number);
-    if (!fid) return refusal(EBADF);
     if (fid->opened && fid->opened->file) {
         // It was answered before, and the removal may be refused.
         if (fid->opened->cut) session.publish_cut(fid->opened);
@@ -373,7 +382,7 @@ Answer do_remove(Session& session, const Message& request, ByteReader& in) {
     if (!attributes) return refusal(attributes.error());
     const auto place = session.files().place_of(fid->caller(), attributes->id);
     if (!place) return refusal(place.error());
-    return remove_entry(session, request, fid->user->as, place->directory.id, place->name,
+    return remove_entry(session, request, Asker(*fid), place->directory.id, place->name,
                         attributes->kind);
 }
 
@@ -394,7 +403,8 @@ Answer do_rename(Session& session, const Message& request, ByteReader& in) {
     if (!in.finish("Trename")) return malformed(session);
     if (fid == nullptr || to == nullptr) return refusal(EBADF);
     const std::size_t slash = fid->path.rfind('/');
-    const Fid from{.user = fid->user, .id = fid->id, .path = fid->path.substr(0, slash)};
+    const Fid from{
+        .user = fid->user, .id = fid->id, .path = fid->path.substr(0, slash), .as_of = fid->as_of};
     return rename_entry(session, request, from, fid->path.substr(slash + 1), *to, new_name);
 }
 

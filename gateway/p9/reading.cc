@@ -25,7 +25,7 @@ Result<Attributes> attributes_of(Session& session, const Fid& fid) {
     auto found = session.files().attributes(fid.caller(), fid.id);
     // A removed file answers as long as it is open.
     if (!found && found.error().code == Errno::StaleHandle) {
-        found = session.files().attributes(fid.id);
+        found = session.files().attributes(fid.id, fid.as_of);
     }
     if (found && session.truncations().has(fid.id)) found->size = found->blocks = 0;
     return found;
@@ -131,7 +131,11 @@ Answer do_walk(Session& session, const Message&, ByteReader& in) {
         (in_place ? from->opened != nullptr : session.find(to_number) != nullptr)) {
         return refusal(EBADF);
     }
-    Fid to{.user = from->user, .id = from->id, .source = from_number, .path = from->path};
+    Fid to{.user = from->user,
+           .id = from->id,
+           .source = from_number,
+           .path = from->path,
+           .as_of = from->as_of};
     ByteWriter qids;
     std::uint16_t found = 0;
     for (const std::string& name : names) {
@@ -158,7 +162,8 @@ Answer do_getattr(Session& session, const Message&, ByteReader& in) {
     in.take<std::uint64_t>();  // which are wanted; all cost the same
     if (!in.finish("Tgetattr")) return malformed(session);
     if (fid == nullptr) return refusal(EBADF);
-    auto attributes = attributes_of(session, {fid->user, fid->successor.value_or(fid->id), {}});
+    auto attributes = attributes_of(
+        session, {.user = fid->user, .id = fid->successor.value_or(fid->id), .as_of = fid->as_of});
     if (!attributes && fid->successor) attributes = attributes_of(session, *fid);
     if (!attributes) return refusal(attributes.error());
     constexpr std::uint64_t kBlockBytes = 4096;

@@ -11,6 +11,8 @@
 namespace cfsgate::gateway::p9 {
 namespace {
 
+/// No entry has the highest ID, so every use of it fails as for a deleted entry.
+constexpr FileId kNoEntry{UINT64_MAX};
 constexpr std::uint32_t kMessageBytesMax = 1U << 20;
 /// The kernel's client wants as much at least.
 constexpr std::uint32_t kMessageBytesMin = 4096;
@@ -336,6 +338,7 @@ void Session::publish_cut(const OpenedPtr& opened) {
 }
 
 void Session::hold_cut(const OpenedPtr& opened) {
+    opened->file->overwrite();
     opened->old_content = mark_content(files(), *opened->file);
     truncations_.hold(opened, now_);
 }
@@ -361,7 +364,14 @@ void Session::forget_lock_owner(Opened& opened, const LockOwner& owner) {
 
 Fid* Session::find(std::uint32_t number) {
     const auto found = fids_.find(number);
-    return found == fids_.end() ? nullptr : &found->second;
+    if (found == fids_.end()) return nullptr;
+    Fid& fid = found->second;
+    const ReusedNumbers& numbers = files().numbers();
+    const Sequence before = std::exchange(fid.as_of, numbers.now());
+    if (fid.successor && numbers.is_reused(*fid.successor, before)) fid.successor.reset();
+    if (numbers.is_reused(fid.id, before))
+        fid.id = fid.opened ? kNoEntry : files().resolve(fid.path).value_or(kNoEntry);
+    return &fid;
 }
 
 bool Session::add(std::uint32_t number, Fid fid) {
@@ -389,8 +399,7 @@ void Session::open(Fid& fid, OpenedPtr opened, std::string_view created) {
 }
 
 FileId Session::named(const Fid& fid) {
-    // No entry has the highest ID, so every use of it fails as for a deleted entry.
-    const FileId missing = files().attributes(fid.caller(), fid.id) ? FileId(UINT64_MAX) : fid.id;
+    const FileId missing = files().attributes(fid.caller(), fid.id) ? kNoEntry : fid.id;
     return files().resolve(fid.path).value_or(missing);
 }
 

@@ -136,8 +136,9 @@ struct Fid {
     std::optional<FileId> successor = {};
     std::uint32_t source = UINT32_MAX;  ///< the number of the fid from which it was walked
     std::string path = {};              ///< as the client knows it: "/a/b", or empty for the root
+    Sequence as_of = {};                ///< when its numbers were last checked
 
-    Caller caller() const { return user->as->caller(); }
+    Caller caller() const { return user->as->caller(as_of); }
 };
 
 /// The truncations that a session holds or performs.
@@ -194,7 +195,7 @@ public:
 
     SessionHost& host() { return host_; }
     FileSystem& files() { return host_.files(); }
-    /// Null: there is none of this number.
+    /// Null: there is none of this number. A fid whose inode number was reused loses it here.
     Fid* find(std::uint32_t number);
     /// The number must be free. False: the session has as many as it may.
     bool add(std::uint32_t number, Fid fid);

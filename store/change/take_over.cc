@@ -212,7 +212,7 @@ Status observe_takeover(const ReadView& before, const TakeoverPlan& plan,
                         const RemovalObserver& observer) {
     if (!observer) return {};
     for (const auto& [number, step] : plan.steps) {
-        if (!step.before || step.same_content) continue;
+        if (!step.before || step.is_same_kind()) continue;
         observer(*step.before, CFSGATE_TRY(before.content(*step.before)), RemovedBy::StateTransfer);
     }
     return {};

@@ -46,7 +46,7 @@ Status apply_takeover(WritableTree& tree, const TakeoverPlan& plan);
 Result<TakeoverReport> report_takeover(const ReadView& before, const TakeoverPlan& plan,
                                        Version common);
 
-/// Tells the observer what vanishes, or loses its content.
+/// Tells the observer what vanishes.
 Status observe_takeover(const ReadView& before, const TakeoverPlan& plan,
                         const RemovalObserver& observer);
 

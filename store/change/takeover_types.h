@@ -30,6 +30,14 @@ struct Takeover {
     Version common = {};
 };
 
+/// A takeover that is complete, and not published yet. It can still fail.
+struct ImminentTakeover {
+    Sequence sequence;                   ///< of its journal record
+    Version ours;                        ///< of the tree that it replaces
+    Version theirs;                      ///< of the new tree
+    const std::vector<Change>& changes;  ///< as in TakeoverReport
+};
+
 /// The result of a takeover.
 struct TakeoverReport {
     Sequence sequence;  ///< for sync()

@@ -38,6 +38,9 @@ public:
     void observe_removals(RemovalObserver observer) override {
         removal_observer_ = std::move(observer);
     }
+    void observe_takeovers(TakeoverObserver observer) override {
+        takeover_observer_ = std::move(observer);
+    }
     Result<std::unique_ptr<Batch>> begin() override;
     Result<TakeoverReport> take_over(const Takeover& takeover) override;
     Status sync(Sequence upto) override;
@@ -108,6 +111,7 @@ private:
     std::unique_ptr<Journal> journal_;
     PastImpl past_;
     RemovalObserver removal_observer_;
+    TakeoverObserver takeover_observer_;
     std::atomic<bool> short_of_space_{false};
     std::atomic<std::uint64_t> configuration_changes_{0};
     /// The start, as long as a full disk keeps it from finishing. Used under batch_mutex_.

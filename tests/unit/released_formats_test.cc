@@ -16,7 +16,7 @@
 
 #include "clients/cluster/formats/invitation.h"
 #include "gateway/fuse/mount_memory.h"
-#include "gateway/fuse/node_names.h"
+#include "gateway/fuse/name_table.h"
 
 namespace cfsgate {
 namespace {

@@ -86,15 +86,14 @@ Status Handover::host_checked() { return dispatch(handover::HostChecked{}); }
 
 void Handover::state_locked() { notify(handover::StateLocked{}); }
 
-Status Handover::mount(FileSystem& files, Version first,
-                       const std::shared_ptr<nfs::HandleGenerations>& generations, Prober& prober) {
+Status Handover::mount(FileSystem& files, Version first, Prober& prober) {
     if (options_.mount_type != MountType::Fuse && state().inherits_mount()) {
         options_.log->warn("mount-type has changed; aborting the FUSE mount");
         notify(handover::ResumeFailed{.permanent = true});
     }
     switch (options_.mount_type) {
         case MountType::Fuse: CFSGATE_TRY(mount_over_fuse(files, first, prober)); break;
-        case MountType::Nfs: CFSGATE_TRY(mount_over_nfs(files, generations, prober)); break;
+        case MountType::Nfs: CFSGATE_TRY(mount_over_nfs(files, prober)); break;
         case MountType::None: CFSGATE_TRY(unmount_own_loopback(files, options_)); break;
     }
     former_loopbacks_ = refuse_former_loopback_mounts(files, options_.log);
@@ -128,11 +127,9 @@ Status Handover::mount_over_fuse(FileSystem& files, Version first, Prober& probe
     return dispatch(handover::MountCreated{});
 }
 
-Status Handover::mount_over_nfs(FileSystem& files,
-                                const std::shared_ptr<nfs::HandleGenerations>& generations,
-                                Prober& prober) {
-    auto opened = CFSGATE_TRY(LoopbackMount::open(
-        files, {options_.mount_point, options_.deadline, generations}, prober, options_.log));
+Status Handover::mount_over_nfs(FileSystem& files, Prober& prober) {
+    auto opened = CFSGATE_TRY(LoopbackMount::open(files, {options_.mount_point, options_.deadline},
+                                                  prober, options_.log));
     mount_point_ = opened->mount_point();
     {
         const MutexLock lock(stop_mutex_);

@@ -68,9 +68,7 @@ public:
     /// Resumes the inherited mount, or creates one. `first`: the tree's version when it was opened.
     /// With MountType::None, it only removes the mount that this store had before.
     /// Borrows `files` until close_mount().
-    Status mount(FileSystem& files, Version first,
-                 const std::shared_ptr<nfs::HandleGenerations>& generations, Prober& prober)
-        CFSGATE_EXCLUDES(stop_mutex_);
+    Status mount(FileSystem& files, Version first, Prober& prober) CFSGATE_EXCLUDES(stop_mutex_);
     void end_start(bool succeeded);
     /// Serves the mount until it is stopped or lost. Returns 0 or a positive errno. Without a
     /// mount, it waits for a stop request.
@@ -114,9 +112,7 @@ private:
     Status back_off_failing_nfs_calls(handover::Duration time);
     Status request_mount();
     Status mount_over_fuse(FileSystem& files, Version first, Prober& prober);
-    Status mount_over_nfs(FileSystem& files,
-                          const std::shared_ptr<nfs::HandleGenerations>& generations,
-                          Prober& prober) CFSGATE_EXCLUDES(stop_mutex_);
+    Status mount_over_nfs(FileSystem& files, Prober& prober) CFSGATE_EXCLUDES(stop_mutex_);
     void fail_waiting_requests();
     void fail_waiting_ipc_clients();
     void abort_inherited_mount();

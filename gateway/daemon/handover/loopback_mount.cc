@@ -53,7 +53,6 @@ Result<std::unique_ptr<nfs::Server>> start_loopback_server(FileSystem& files, st
         nfs::ServerOptions options;
         options.listen = {loopback_address(port)};
         options.deadline = mount.deadline;
-        options.generations = mount.generations;
         options.clients_cache_names = false;
         options.paused = true;
         auto server = nfs::Server::start(files, std::move(options), log);

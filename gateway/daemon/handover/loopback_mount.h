@@ -64,7 +64,6 @@ public:
     struct Options {
         std::string mount_point;
         std::chrono::milliseconds deadline{};
-        std::shared_ptr<nfs::HandleGenerations> generations;
     };
 
     /// Resumes the mount of an earlier process, or creates one. A resumed mount gets no replies

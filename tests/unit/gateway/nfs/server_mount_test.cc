@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // MOUNT, over a socket.
-#include "gateway/nfs/handle_generations.h"
 #include "store/base/files.h"
 #include "tests/unit/gateway/nfs/server_fixture.h"
 

@@ -732,8 +732,7 @@ TEST_F(TakeOverTest, WhatVanishesOrLosesItsContentIsObserved) {
         EXPECT_TRUE(observed.emplace(inode.number.value(), content).second);
     });
     take_over();
-    EXPECT_EQ(observed, (std::map<std::uint64_t, std::string>{
-                            {2, "two"}, {3, std::string(3000, '3')}, {7, ""}, {8, "eight"}}));
+    EXPECT_EQ(observed, (std::map<std::uint64_t, std::string>{{2, "two"}, {7, ""}, {8, "eight"}}));
 }
 
 TEST_F(TakeOverTest, GuestsCountersAndNamesFollow) {
