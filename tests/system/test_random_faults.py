@@ -48,6 +48,7 @@ def test_an_nfs_write_to_a_file_that_appears_after_the_lookup(monkeypatch, appen
 def test_a_short_series():
     counts = Series(Plan(seed=1, faults=3, only=["kill", "partition", "blackout"])).run()
     assert counts["undos"] and counts["hold"] and counts["share"]
+    assert counts["write (stale)"] and counts["settled view (open files)"]
 
 
 @pytest.mark.seconds(600)
@@ -77,6 +78,14 @@ def test_every_kind_of_fault(nodes, aged):
 def test_many_partitions_and_blackouts():
     """These must hit a save in flight."""
     assert Series(Plan(seed=2, faults=40, only=["partition", "blackout"])).run()["faults"] == 40
+
+
+@pytest.mark.long
+@pytest.mark.seconds(1800)
+def test_open_files_through_handovers_and_split_brains():
+    """A stale read shows that the winner has reused the number of an open file."""
+    counts = Series(Plan(seed=5, faults=6, only=["handover", "force_minority"])).run()
+    assert counts["read (stale)"]
 
 
 @pytest.mark.long

@@ -86,8 +86,11 @@ class Interface:
 
 
 class Fuse(Interface):
+    def open(self, path, flags):
+        return self._call(os.open, f"{MOUNT}/{path}", flags, 0o640)
+
     def _with_file(self, path, flags, function, argument):
-        file = self._call(os.open, f"{MOUNT}/{path}", flags, 0o640)
+        file = self.open(path, flags)
         try:
             result = self._call(function, file, argument)
         except OSError:
@@ -184,9 +187,26 @@ class Nfs(Interface):
             handle = self._ask("lookup", handle, parent)["handle"]
         return handle, name
 
+    def look_up(self, path):
+        return self._ask("lookup", *self._entry(path))["handle"]
+
+    def read_handle(self, handle):
+        return self._ask("read", handle)["data"].decode(errors="replace")
+
+    def write_handle(self, handle, offset, text):
+        assert self._ask("write", handle, offset, text)["count"] == len(text)
+
+    def names(self, path, reply_bytes):
+        """Yields the names of each reply before it requests the next."""
+        directory, cookie, reply = self.look_up(path), 0, {"verifier": bytes(8), "eof": False}
+        while not reply["eof"]:
+            reply = self._ask("readdir", directory, cookie, reply["verifier"], reply_bytes)
+            for entry in reply["entries"]:
+                cookie = entry["cookie"]
+                yield entry["name"]
+
     def read(self, path):
-        file = self._ask("lookup", *self._entry(path))["handle"]
-        return self._ask("read", file)["data"].decode(errors="replace")
+        return self.read_handle(self.look_up(path))
 
     def write(self, path, text, append=False):
         entry = self._entry(path)
@@ -200,7 +220,7 @@ class Nfs(Interface):
             if not append:
                 self._ask("setattr", file["handle"], nfs_rpc.attributes_to_set(size=0))
         offset = file["attributes"]["size"] if append else 0
-        assert self._ask("write", file["handle"], offset, text)["count"] == len(text)
+        self.write_handle(file["handle"], offset, text)
 
     def rename(self, old, new):
         self._ask("rename", *self._entry(old), *self._entry(new))

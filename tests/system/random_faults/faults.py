@@ -212,10 +212,17 @@ class Fault:
         return Expected(divergences=[saves])
 
     def force_minority(self):
-        began = time.monotonic()
+        """The minority loses, with files open whose numbers the majority has given to others."""
+        began, open_files = time.monotonic(), self.ring.open_files
         self._split()
+        if open_files:
+            self._await_no_quorum(self.minority)
+            self.ring.settle(self.majority)
+            open_files.create_decoys(self.majority[0])
         self._force(self.minority)
         self._work(self.majority)
+        if open_files:
+            open_files.await_removed_files(self.minority, began)
         self.ring.heal()
         return Expected(divergences=[Divergence(Excuse.FORCED_QUORUM, began)])
 

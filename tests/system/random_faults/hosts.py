@@ -25,6 +25,7 @@ def each(action, nodes):
 class Node(services.Node, power_cuts.Node):
     program = None  # cfsgated or pmxcfs
     client = None
+    open_files_client = None
     absence = None  # the latest
 
     @property
@@ -42,7 +43,8 @@ class Node(services.Node, power_cuts.Node):
 
     def check_alive(self):
         assert self.daemon.alive(), f"the daemon of {self.name} has ended by itself"
-        assert not self.client or self.client.alive(), self.log("client")
+        for process in filter(None, (self.client, self.open_files_client)):
+            assert process.alive(), self.log("client")
 
     def _stop_service(self, number):
         self.check_alive()
@@ -103,6 +105,8 @@ class Node(services.Node, power_cuts.Node):
             self.client = self.spawn(
                 "env", f"PYTHONPATH={cfs.HERE}", "/usr/bin/python3", "-SB", "-m", client.__name__,
                 self.cluster.load_directory, *self.interfaces, log="client", stdout=output)
+        if self.cluster.open_files:
+            self.open_files_client = self.cluster.open_files.spawn_client(self)
 
     def stop_client(self):
         self.client.end(signal.SIGTERM, SECONDS)
@@ -119,8 +123,9 @@ class Node(services.Node, power_cuts.Node):
     def shut_down(self):
         """In the order of the units. The client works until it is refused."""
         self._stop_corosync(signal.SIGTERM)
-        self.client.end(seconds=SECONDS)
-        self.client = None
+        for process in filter(None, (self.client, self.open_files_client)):
+            process.end(seconds=SECONDS)
+        self.client = self.open_files_client = None
         self._stop_service(signal.SIGTERM)
         self.kill()
 
@@ -152,6 +157,7 @@ class Cluster(power_cuts.Cluster):
         for node in self.nodes:
             node.program = program
         self.load_directory = None
+        self.open_files = None  # the current fault's open_files.load.Load, if it has one
         self.absences = []
         self.operations_file = pathlib.Path(self.directory, "logs/operations")
         self._operations, self._parsed_bytes = [], 0

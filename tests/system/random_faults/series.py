@@ -14,6 +14,8 @@ from harness import aged_stores, forks
 from random_faults import checks, client, faults, hosts
 from random_faults.excuses import Finding
 from random_faults.hosts import Node, each
+from random_faults.open_files import checks as open_files_checks
+from random_faults.open_files.load import Load
 from random_faults.tally import Tally
 
 MARK = "mark.cfg"
@@ -93,6 +95,10 @@ class Series:
     def _start_load(self, writer, directory):
         ring = self.ring
         ring.load_directory = directory
+        # The rules for open files need release 0.5.0, so they wait for the end of an upgrade.
+        if self._is_cfsgate() and all(node.program == self.daemon for node in ring.nodes):
+            ring.open_files = Load(ring, f"{directory}-open", f"{self.plan.seed} {directory}")
+            ring.open_files.create_files(writer)
         for node in ring.nodes:
             for interface in client.KINDS:
                 os.makedirs(f"{writer.tree}/{directory}/{node.name}-{interface}")
@@ -107,14 +113,36 @@ class Series:
                 node.exec("sync", "--file-system", "/var/lib/pve-cluster", check=True)
         ring.forget_operations()
         each(Node.start_client, ring.nodes)
-        ring.await_progress(ring.nodes, 0)
+        self._await_progress(0)
+
+    def _await_progress(self, since):
+        self.ring.await_progress(self.ring.nodes, since)
+        if self.ring.open_files:
+            self.ring.open_files.await_progress(since)
 
     def _stop_load(self):
+        """Returns the time at which the cluster had settled after the fault."""
         ring = self.ring
         ring.settle(ring.nodes)
-        ring.await_progress(ring.nodes, time.monotonic())
+        settled = time.monotonic()
+        self._await_progress(settled)
+        if ring.open_files:
+            ring.open_files.stop_changes()
         each(Node.stop_client, ring.nodes)
         ring.settle(ring.nodes)
+        if ring.open_files:
+            ring.open_files.finish()
+            ring.settle(ring.nodes)
+        return settled
+
+    def _check_open_files(self, node, expected, settled):
+        load = self.ring.open_files
+        events, files = load.events(), files_in(node.tree, load.directory)
+        self.checked[load.directory] = files
+        self.counts.add_open_files(events)
+        yield from open_files_checks.findings(events, files, expected, settled)
+        yield from open_files_checks.stored_writes(self.checked[self.ring.load_directory])
+        yield from self._check_replicas(load.directory)
 
     def _take_forks(self):
         """Yields the files of each fork once all nodes report it, and then discards it."""
@@ -159,7 +187,7 @@ class Series:
         editor.write(MARK, later)
         self._start_load(editor, directory)
         expected = fault.inject(kind, self.daemon) if kind == "upgrade" else fault.inject(kind)
-        self._stop_load()
+        settled = self._stop_load()
 
         operations = ring.operations()
         files = self.checked[directory] = files_in(editor.tree, directory)
@@ -167,6 +195,8 @@ class Series:
         self.counts.add_fault(operations, files, forked, expected)
         self._judge(checks.findings(operations, files, forked, expected))
         self._judge(self._check_replicas(directory))
+        if ring.open_files:
+            self._judge(self._check_open_files(editor, expected, settled))
         if version is not None:
             self._judge(self._check_history(editor, version, earlier, later))
         ring.settle(ring.nodes)

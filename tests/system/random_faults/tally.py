@@ -37,6 +37,10 @@ class Tally(collections.Counter):
             self.longest_absence = max(self.longest_absence,
                                        *(one.end - one.begin for one in expected.absences))
 
+    def add_open_files(self, events):
+        self.update(f"{one.kind} ({'open files' if one.result == OK else 'stale'})"
+                    for one in events if one.result in (OK, "ESTALE") and one.kind != "quiet")
+
     def add_findings(self, findings):
         """Returns those without an excuse."""
         findings = list(findings)
