@@ -45,6 +45,7 @@ constexpr int kFollowsMax = 10;
 struct KeptWrite {
     WriteFile write;
     bool needs_flush = false;  ///< before it is answered, since nobody tells of the close
+    bool has_crossed = false;
 };
 
 bool has_lasting_name(const store::ReadView& now, InodeNumber number) {
@@ -67,7 +68,7 @@ void FileSystem::submit_write(const std::shared_ptr<OpenFile>& held, WriteFile w
         return AccessRules::check_protected(write.path);
     }();
     if (!allowed) return done(tl::unexpected(allowed.error()), std::move(write));
-    auto kept = std::make_shared<KeptWrite>(KeptWrite{write, false});
+    auto kept = std::make_shared<KeptWrite>(KeptWrite{.write = write});
     Submission submission;
     submission.operation = std::move(write);
     submission.entry = inode;
@@ -94,12 +95,18 @@ void FileSystem::submit_write(const std::shared_ptr<OpenFile>& held, WriteFile w
                            before_commit = mode.before_commit, kept, inode,
                            is_silent = file.mode_.silent_close](const store::ReadView& now,
                                                                 const store::Applied& applied) {
-        tell_before_commit(before_commit, applied);
+        kept->has_crossed = has_crossed(inode, now, applied);
+        if (!kept->has_crossed) tell_before_commit(before_commit, applied);
         kept->needs_flush = is_silent && has_lasting_name(now, inode);
         return note;
     };
     auto answer = [this, kept, held, reply](Result<Outcome> outcome) {
         if (!outcome) return reply(tl::unexpected(std::move(outcome).error()));
+        if (kept->has_crossed) {
+            log_->warn("write crossed a replacement: {}: check the file's content",
+                       kept->write.path);
+            return reply(crossed_write());
+        }
         held->remember(outcome->sequence);
         if (!kept->needs_flush) return reply(outcome->bytes);
         sequencer_.sync(outcome->sequence, [reply, bytes = outcome->bytes](const Status& flushed) {

@@ -17,7 +17,13 @@ namespace {
 /// The tree around a change; filled inside its batch, read when the change is answered.
 struct Watch {
     ChangeEffect effect;
+    bool has_crossed = false;
 };
+
+std::optional<InodeNumber> written_entry(const Submission& submission) {
+    return std::holds_alternative<WriteFile>(submission.operation) ? submission.entry
+                                                                   : std::nullopt;
+}
 
 void add_outcome(ChangeEffect& effect, const Outcome& outcome) {
     effect.bytes = outcome.bytes;
@@ -57,18 +63,27 @@ std::shared_ptr<Watch> watch(Submission& submission, const MakeNote& note, store
         return {};
     };
     submission.annotate = [watch, look, about, target = submission.target_parent, note,
-                           origin = std::move(origin)](const store::ReadView& after,
-                                                       const store::Applied& applied) {
+                           entry = written_entry(submission), origin = std::move(origin)](
+                              const store::ReadView& after, const store::Applied& applied) {
         watch->effect.directory.after = look(after, about);
         watch->effect.target.after = look(after, target);
         watch->effect.entry = look(after, applied.inode);
         watch->effect.bytes = applied.bytes;
-        return store::encode_change_note({origin, note ? note(watch->effect) : std::string()});
+        watch->has_crossed = has_crossed(entry, after, applied);
+        const bool is_noted = note && !watch->has_crossed;
+        return store::encode_change_note({origin, is_noted ? note(watch->effect) : std::string()});
     };
     return watch;
 }
 
 }  // namespace
+
+bool has_crossed(std::optional<InodeNumber> entry, const store::ReadView& after,
+                 const store::Applied& applied) {
+    if (!entry || *entry == applied.inode) return false;
+    const auto written = after.inode(applied.inode);
+    return !written || written->size != applied.bytes;
+}
 
 void share_origin(Submission& submission, store::Origin& origin) {
     if (changes_configuration(submission.operation)) {
@@ -131,6 +146,7 @@ void Orders::submit_watched(Submission submission, const Order& order) const {
     const auto watched = watch(submission, order.note, origin_of(order, submission), entries_);
     const auto parent = submission.parent;
     auto answer = [this, watched, parent, done = order.done](Result<Outcome> outcome) {
+        if (outcome && watched->has_crossed) return done(crossed_write());
         if (outcome) {
             add_outcome(watched->effect, *outcome);
             return done(watched->effect);

@@ -12,6 +12,16 @@
 
 namespace cfsgate::gateway {
 
+/// A replicated write names only a path, so it lands in the new file if a replacement of `entry` is ordered
+/// just before it. That is harmless only if the write is that file's whole content. Otherwise its caller
+/// gets crossed_write(), and no record of a success is kept.
+bool has_crossed(std::optional<InodeNumber> entry, const store::ReadView& after,
+                 const store::Applied& applied);
+inline tl::unexpected<Error> crossed_write() {
+    return fail(Errno::InputOutput,
+                "the file was replaced during the write, which has changed the new file");
+}
+
 inline void tell_before_commit(const BeforeCommit& observer, const store::Applied& applied) {
     if (observer) observer({to_file_id(applied.inode), applied.version, applied.bytes});
 }

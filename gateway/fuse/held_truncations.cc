@@ -3,6 +3,8 @@
 
 #include <pthread.h>
 
+#include <algorithm>
+
 #include "store/base/contain.h"
 
 namespace cfsgate::gateway::fuse {
@@ -128,6 +130,15 @@ HandlePtr HeldTruncations::take_own(const Caller& caller, FileId id) {
         if (handle->opener.pid == caller.pid && take(handle)) return handle;
     }
     return nullptr;
+}
+
+bool HeldTruncations::is_held_by(pid_t thread, FileId id) const {
+    std::vector<HandlePtr> holders;  // the end of one may take other locks
+    const MutexLock lock(mutex_);
+    holders = holders_of(id);
+    return thread != 0 && std::ranges::any_of(holders, [thread](const HandlePtr& handle) {
+               return handle->opener.pid == thread && handle->hold != Handle::Hold::None;
+           });
 }
 
 std::vector<HandlePtr> HeldTruncations::take_others(const HandlePtr& handle) {

@@ -104,6 +104,8 @@ public:
     bool is_overtaken(const HandlePtr& handle) const CFSGATE_EXCLUDES(mutex_);
     /// take() of what this very thread has pending on an inode; empty if nothing.
     HandlePtr take_own(const Caller& caller, FileId id) CFSGATE_EXCLUDES(mutex_);
+    /// Whether this very thread has a truncation of the file that is not taken yet.
+    bool is_held_by(pid_t thread, FileId id) const CFSGATE_EXCLUDES(mutex_);
     bool held(const HandlePtr& handle) const CFSGATE_EXCLUDES(mutex_);
     /// A close that may be followed by a write through another descriptor (a shell's redirect):
     /// published within moments if nothing comes.

@@ -137,11 +137,13 @@ void reply_last_attributes(MountAdapter& adapter, fuse_req_t request, KernelNode
 void do_getattr(fuse_req_t request, fuse_ino_t ino, fuse_file_info* info) {
     MountAdapter& adapter = begin(request);
     const KernelNode node(ino);
-    const auto meant = file_to_describe(adapter, fuse_req_ctx(request)->pid, node,
-                                        info != nullptr ? info->fh : 0, AttributeUse::Read);
+    const pid_t thread = fuse_req_ctx(request)->pid;
+    const auto meant =
+        file_to_describe(adapter, thread, node, info != nullptr ? info->fh : 0, AttributeUse::Read);
     if (!meant) return reply_last_attributes(adapter, request, node, meant.error());
     const Target file = *meant;
-    if (!adapter.held.pending(file.id)) {
+    // stdio calls fstat() before its first write. If that waited, the truncation would be published alone.
+    if (!adapter.held.pending(file.id) || adapter.held.is_held_by(thread, file.id)) {
         const auto found = adapter.files.attributes(file.id, file.as_of);
         if (!found) return reply_last_attributes(adapter, request, node, found.error());
         return reply_attributes(request, node, found);

@@ -116,7 +116,7 @@ def test_sizes_and_blocks_of_files(folder, size):
     cfs.write(f"{folder}/f", bytes(size))
     found = os.stat(f"{folder}/f")
     assert found.st_size == size
-    assert found.st_blocks == (size + 4095) // 4096, "blocks are of 4096 bytes"
+    assert found.st_blocks == (size + 4095) // 4096 * 8, "whole 4 KiB, in units of 512 bytes"
     assert found.st_blksize == 4096
 
 

@@ -123,12 +123,12 @@ def test_a_process_cannot_save_an_input_from_before_the_sync_also_after_a_handov
     assert {name: editor.wait() for name, editor in editors.items()} == codes
 
 
-def test_only_a_file_that_a_sync_has_removed_refuses_writes_also_after_a_handover(ring):
+def test_a_file_that_a_sync_has_removed_refuses_writes_also_after_a_handover(ring):
     n1, _, n3 = ring.nodes
     files = {name: os.open(f"{n3.tree}/open-{name}", os.O_RDWR | os.O_CREAT | os.O_APPEND)
              for name in ("replaced", "deleted", "moved", "edited", "unlinked")}
     await_group(*ring.nodes)
-    os.unlink(f"{n1.tree}/open-unlinked")
+    os.unlink(f"{n3.tree}/open-unlinked")
     isolate_n3(ring)
     save(n1, "open-replaced", "new")
     os.unlink(f"{n1.tree}/open-deleted")
@@ -185,9 +185,9 @@ def test_a_write_does_not_reach_the_file_that_has_its_inode_number_after_a_split
                  lambda node: opened.append(os.open(f"{node.tree}/sdn/fw", os.O_DIRECTORY))):
         step(n3)
         await_group(*ring.nodes)
-        with cfs.raises(errno.ESTALE, errno.EIO):
+        with cfs.raises(errno.ENOENT, errno.ESTALE):
             os.unlink("cluster.fw", dir_fd=scratch)
-        with cfs.raises(errno.ESTALE, errno.EIO):
+        with cfs.raises(errno.ENOENT, errno.ESTALE):
             os.open("junk", os.O_CREAT | os.O_WRONLY, dir_fd=scratch)
     hand_over(n3)
     assert os.listdir(f"{n3.tree}/sdn") == ["fw"] and os.listdir(opened[1]) == ["cluster.fw"]

@@ -89,8 +89,8 @@ def replace_elsewhere(place):
     with opened(f"{place.here}/f", os.O_RDWR | os.O_DIRECT) as descriptor:
         cfs.replace(f"{place.others[0]}/f", b"new")
         read_old(descriptor)
-        error = cfs.errno_of(os.pwrite, descriptor, cfs.aligned(4096), 0)
-    return {0: "It stays usable", "ESTALE": "It is read-only, for up to 60 s"}[error]
+        assert cfs.errno_of(os.pwrite, descriptor, cfs.aligned(4096), 0) == "ESTALE"
+    return "It is read-only, for up to 60 s" if place.interface == "nfs" else "It stays readable"
 
 
 @row("An open file is deleted from elsewhere")
@@ -99,7 +99,7 @@ def delete_elsewhere(place):
         os.unlink(f"{place.others[0]}/f")
         is_found = cfs.errno_of(cfs.read, f"{place.here}/f") == 0
         return outcome(read_old, descriptor,
-                       success="It stays usable" + ", also by its name" * is_found)
+                       success="It stays readable" + ", also by its name" * is_found)
 
 
 @row("A file that is open for writing grows from elsewhere")

@@ -29,13 +29,28 @@ def over_nfs(daemon):
             cookie = part["entries"][-1]["cookie"]
 
 
-@pytest.mark.parametrize("listing", [over_fuse, over_nfs])
-def test_a_script_that_saves_each_guest_meets_each_once(make_daemon, listing):
+@pytest.fixture
+def daemon(make_daemon):
     daemon = make_daemon(nfs=True)
     daemon.start()
     os.mkdir(daemon.path("guests"))
     for name in GUESTS:
         cfs.write(daemon.path("guests", name), b"512")
+    return daemon
+
+
+@pytest.mark.parametrize("listing", [over_fuse, over_nfs])
+def test_a_listing_has_each_guest_once_while_others_save_them_all(daemon, listing):
+    names = listing(daemon)
+    met = [next(names)]
+    for name in GUESTS:
+        daemon.put("saved.tmp.1", b"1024")
+        daemon.request("mv", path="saved.tmp.1", target=f"guests/{name}")
+    assert sorted([*met, *names]) == GUESTS
+
+
+@pytest.mark.parametrize("listing", [over_fuse, over_nfs])
+def test_a_script_that_saves_each_guest_meets_each_once(daemon, listing):
     met = []
     for name in itertools.islice(listing(daemon), 2 * len(GUESTS)):
         cfs.replace(daemon.path("guests", name), b"1024")

@@ -40,7 +40,8 @@ def found(events, files=(), **expected):
     (FOREIGN, [did("read", creation="", text=header(OTHER_SLOT, "old"))]),
     (FOREIGN, [did("open", text=header(OTHER_SLOT, "old"))]),
     (OTHER_PATH, [did("read", text=OLD + written(OTHER_SLOT, ANY_CREATION, "token-1"))]),
-    (REPLACEMENT, [did("read", creation="new", text=NEW + written(SLOT, "old", "token-1"))]),
+    (REPLACEMENT, [did("write"),
+                   did("read", creation="new", text=NEW + written(SLOT, "old", "token-1"))]),
     (LOST, [removed(), did("write", text=NEW)]),
     (LOST, [removed(), did("append", text=NEW, is_slot_unchanged=True)]),
     (LOST, [removed("n1"), did("write", interface="nfs", text=NEW)]),
@@ -75,7 +76,12 @@ def test_what_the_rules_allow_passes(events):
     (f"{SLOT}.moved", OLD + written(SLOT, "old", "token-1"), []),
 ])
 def test_stored_files_are_searched_for_stray_writes(path, text, problems):
-    assert found([], {path: text}) == problems
+    assert found([did("write")], {path: text}) == problems
+
+
+def test_only_a_write_that_failed_may_have_crossed_a_replacement():
+    files = {SLOT: NEW + written(SLOT, "old", "token-1")}
+    assert found([did("write", "EIO")], files) == [Excuse.CROSSED_WRITE]
 
 
 @pytest.mark.parametrize("begin, verdict", [(10, Excuse.FORCED_QUORUM), (SETTLED + 1, LOST)])

@@ -252,13 +252,14 @@ cfsgate_test(gateway_test PROGRAM gateway THREADS
     gateway/file_system/open_files_test.cc
     gateway/file_system/operation_marks_test.cc
     gateway/file_system/origins_test.cc
+    gateway/file_system/reused_numbers_test.cc
     gateway/file_system/virtual_files_test.cc
     gateway/fuse/connection_test.cc
     gateway/fuse/held_truncations_test.cc
-    gateway/fuse/kernel_cache_test.cc
     gateway/fuse/operations_test.cc
     gateway/fuse/pending_signals_test.cc
     gateway/fuse/request_loop_test.cc
+    gateway/fuse/targets_test.cc
   LIBRARIES cfsgate_fuse cfsgate_gateway cfsgate_net cfsgate_test_support)
 
 cfsgate_test(ipc_test PROGRAM gateway

@@ -17,6 +17,7 @@ REJOIN = "EBUSY for sed -i and cp across a rejoin; ESTALE for a write into a rep
 IN_PLACE = "A torn read during an overwrite in place; an empty file during a slow redirection"
 HANDOVER = ("The documented limits of a handover: a stop unmounts, and requests in flight fail "
             "before Linux 6.9")
+CROSSING = "A write that crosses its file's replacement fails with EIO, and changes the new file"
 NFS = "NFSv3 has no open or close, and retransmits calls"
 
 
@@ -32,6 +33,7 @@ class Excuse(enum.Enum):
     UNACKNOWLEDGED = "an unacknowledged save was read and then discarded, or forked", IN_FLIGHT
     OUTDATED_INPUT = "EBUSY for an overwrite of a file that was read before a rejoin", REJOIN
     REPLACED_FILE = "ESTALE for a write into a file that a state sync replaced", REJOIN
+    CROSSED_WRITE = "a write that did not succeed landed in its file's replacement", CROSSING
     TORN_READ = "a read during an overwrite in place was cut or padded", IN_PLACE
     SLOW_OVERWRITE = "a file was empty during a slow overwrite in place", IN_PLACE
     UNFINISHED_OVERWRITE = "a file was empty because its overwrite in place failed", IN_PLACE

@@ -141,7 +141,7 @@ class Series:
         self.checked[load.directory] = files
         self.counts.add_open_files(events)
         yield from open_files_checks.findings(events, files, expected, settled)
-        yield from open_files_checks.stored_writes(self.checked[self.ring.load_directory])
+        yield from open_files_checks.stored_writes([], self.checked[self.ring.load_directory])
         yield from self._check_replicas(load.directory)
 
     def _take_forks(self):

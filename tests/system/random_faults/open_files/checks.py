@@ -15,16 +15,22 @@ from random_faults.open_files.records import Event
 Files = Mapping[str, str]
 
 
-def _stray_writes(path: str, text: str, evidence: object) -> Iterator[Finding]:
-    for slot, creation, _ in records.writes_in(text):
+def _successes(events: Sequence[Event]) -> set[str]:
+    return {one.token for one in events if one.kind == "write" and one.result == OK}
+
+
+def _stray_writes(path: str, text: str, successes: set[str], evidence: object) -> Iterator[Finding]:
+    for slot, creation, token in records.writes_in(text):
         if slot != records.slot_of(path):
             yield Finding("a write landed under another path", evidence)
         elif creation not in (records.ANY_CREATION, records.identity(text)[1]):
-            yield Finding("a write at an offset landed in its file's replacement", evidence)
+            yield Finding("a write at an offset landed in its file's replacement", evidence,
+                          None if token in successes else Excuse.CROSSED_WRITE)
 
 
 def contents(events: Sequence[Event]) -> Iterator[Finding]:
     """After an append, a descriptor's creation is unknown, but its slot is not."""
+    successes = _successes(events)
     for one in events:
         if one.kind not in ("open", "read") or one.result != OK:
             continue
@@ -32,12 +38,13 @@ def contents(events: Sequence[Event]) -> Iterator[Finding]:
         if slot != one.path or one.creation not in ("", creation):
             yield Finding("a descriptor returned another file's content", one)
         else:
-            yield from _stray_writes(one.path, one.text, one)
+            yield from _stray_writes(one.path, one.text, successes, one)
 
 
-def stored_writes(files: Files) -> Iterator[Finding]:
+def stored_writes(events: Sequence[Event], files: Files) -> Iterator[Finding]:
+    successes = _successes(events)
     for path, text in files.items():
-        yield from _stray_writes(path, text, f"{path}: {text!r}")
+        yield from _stray_writes(path, text, successes, f"{path}: {text!r}")
 
 
 def lost_writes(events: Sequence[Event], expected: Expected, settled: float) -> Iterator[Finding]:
@@ -113,7 +120,7 @@ def findings(events: Sequence[Event], files: Files, expected: Expected,
              settled: float) -> Iterator[Finding]:
     """`settled` is a time at which all nodes were in one group again."""
     yield from contents(events)
-    yield from stored_writes(files)
+    yield from stored_writes(events, files)
     yield from lost_writes(events, expected, settled)
     yield from listings(events)
     yield from opens(events)

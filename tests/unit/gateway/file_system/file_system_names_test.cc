@@ -59,7 +59,7 @@ TEST_F(FileSystemTest, Lookup) {
     EXPECT_EQ(attributes.gid, kWwwData);
     EXPECT_EQ(attributes.nlink, 1U);
     EXPECT_EQ(attributes.size, 7U);
-    EXPECT_EQ(attributes.blocks, 1U);
+    EXPECT_EQ(attributes.blocks, 8U);
     EXPECT_EQ(attributes.mtime, directory.now);
     EXPECT_EQ(attributes.version, Version(4));
     EXPECT_EQ(take(files->lookup(root, d, ".")).id, d);

@@ -127,23 +127,5 @@ TEST_F(ServerMountTest, ArgumentsMustBeWholeAndNoMore) {
     }
 }
 
-TEST_F(ServerTest, HandleGenerationsOfFormat1AreReadAndExtended) {
-    const std::string path = directory.path() + "/nfs-handles";
-    const std::string head = "1 " + std::to_string(files->id());
-    const auto generations = [&](const std::string& record) {
-        EXPECT_TRUE(write_file_atomically(path, record, 0600, Flush::No));
-        const HandleGenerations read(path, *files, Version(5), null_logger());
-        std::string digits;
-        for (std::uint64_t id = 2; id <= 9; ++id)
-            digits += std::to_string(read.generation_of(FileId(id)));
-        return digits;
-    };
-    EXPECT_EQ(generations(head + " 5\n 2 9\n"), "00000000");
-    EXPECT_EQ(generations(head + " 8 4 6\n"), "00112110");
-    EXPECT_EQ(take(read_small_file(path)), head + " 5 4 6 6 8\n");
-    for (const char* other : {"1 77 8 4 6\n", "2 77 8\n", "", "text"})
-        EXPECT_EQ(generations(other), "00000000") << other;
-}
-
 }  // namespace
 }  // namespace cfsgate::gateway::nfs

@@ -65,7 +65,7 @@ Attributes a_file() {
     attributes.gid = 33;
     attributes.nlink = 1;
     attributes.size = 5000;
-    attributes.blocks = 2;
+    attributes.blocks = 16;
     attributes.mtime = 1700000000;
     attributes.version = Version(7'123'456'789);
     return attributes;

@@ -3,6 +3,7 @@
 #include <chrono>
 
 #include "gateway/file_system/lock_table.h"
+#include "tests/support/takeover_of.h"
 #include "tests/unit/gateway/p9/session_fixture.h"
 
 namespace cfsgate::gateway::p9 {
@@ -268,16 +269,17 @@ TEST_F(SessionChangesTest, ATruncationComesBeforeAWriteByAnotherFid) {
     EXPECT_EQ(content("d/f"), "y");
 }
 
-TEST_F(SessionChangesTest, AFileAnewTwiceKeepsWhatWasWritten) {
+TEST_F(SessionChangesTest, OfTwoOverwritesTheLastWriteCounts) {
     open_anew(2, {"d", "f"});
     open_anew(3, {"d", "f"});
     const auto before = tree_version();
     ASSERT_EQ(write(3, 0, "yy"), 0);
     EXPECT_EQ(tree_version(), before + 1);
     ASSERT_EQ(clunk(3), 0);
+    EXPECT_EQ(content("d/f"), "yy");
     ASSERT_EQ(write(2, 0, "x"), 0);
     ASSERT_EQ(clunk(2), 0);
-    EXPECT_EQ(content("d/f"), "xy");
+    EXPECT_EQ(content("d/f"), "x");
 }
 
 TEST_F(SessionChangesTest, AWriteByAnotherFidIsRefusedIfTheTruncationBeforeItFails) {
@@ -466,6 +468,40 @@ TEST_F(SessionChangesTest, ALockIsWaitedFor) {
     EXPECT_EQ(client->ask(Type::Tflush, Fields().u16(1)).error(), 0);
     files->locks().unlock(local.file, local.owner, local.range);
     EXPECT_TRUE(files->locks().holders(local.file).empty());
+}
+
+TEST_F(SessionChangesTest, OnlyAnAppendFollowsThePathOfAFileThatOthersHaveReplaced) {
+    for (const auto& [fid, flags] :
+         {std::pair(2U, 0U), std::pair(3U, std::uint32_t{kOpenAppend})}) {
+        ASSERT_EQ(walk(fid, {"d", "f"}), 0);
+        ASSERT_EQ(open(fid, kOpenWriteOnly | flags), 0);
+    }
+    make_file("d/saved", "new");
+    make(Rename{"d/saved", "d/f"});
+    EXPECT_EQ(write(2, 0, "patch"), ESTALE);
+    EXPECT_EQ(write(3, 0, "+"), 0);
+    EXPECT_EQ(content("d/f"), "new+");
+}
+
+TEST_F(SessionChangesTest, NoFidReachesTheEntryThatHasItsNumberAfterAStateTransfer) {
+    ASSERT_EQ(walk(2, {"d", "f"}), 0);
+    ASSERT_EQ(open(2, 2), 0);
+    ASSERT_EQ(walk(3, {"d", "f"}), 0);
+    ASSERT_EQ(walk(4, {"d"}), 0);
+    ASSERT_EQ(open(4, 0), 0);
+    const FileId number = take(files->resolve("d/f"));
+    test::StoreDirectory other_directory;
+    const auto winner = other_directory.open();
+    test::apply_alone(*winner, MakeDirectory{"priv"});
+    test::apply_alone(*winner, CreateFile{"priv/key"});
+    take(store->take_over(test::takeover_of(*winner, *store)));
+    ASSERT_EQ(take(files->resolve("priv/key")), number);
+    EXPECT_EQ(read(2), "error " + std::to_string(ESTALE));
+    EXPECT_EQ(write(2, 0, "x"), ESTALE);
+    EXPECT_EQ(client->ask(Type::Tgetattr, Fields().u32(3).u64(0x7ff)).error(), ESTALE);
+    EXPECT_EQ(set_size(3, 5), ESTALE);
+    EXPECT_EQ(client->ask(Type::Treaddir, Fields().u32(4).u64(0).u32(4096)).error(), ESTALE);
+    EXPECT_EQ(content("priv/key"), "");
 }
 
 }  // namespace

@@ -17,6 +17,7 @@
 #include "tests/support/open_journal.h"
 #include "tests/support/prng.h"
 #include "tests/support/store_directory.h"
+#include "tests/support/takeover_of.h"
 #include "tests/support/vectors.h"
 
 namespace cfsgate::store {
@@ -29,6 +30,7 @@ using test::exists_in;
 using test::inode_of;
 using test::result_of;
 using test::take;
+using test::takeover_of;
 
 using Entries = std::vector<Entry>;
 
@@ -51,27 +53,6 @@ Entry file(std::uint64_t number, std::uint64_t parent, std::string name, std::st
 }
 Entry folder(std::uint64_t number, std::uint64_t parent, std::string name) {
     return entry(number, parent, EntryType::Directory, std::move(name));
-}
-
-/// As the messages of the group tell it: what differs, in no order that helps.
-Takeover takeover_of(const Store& leader, const Store& ours) {
-    Takeover takeover;
-    takeover.from = "node 2";
-    takeover.index = take(leader.encoded_index());
-    const Index theirs = take(leader.index());
-    std::map<InodeNumber, Digest> own;
-    for (const IndexEntry& known : take(ours.index()).entries) own[known.inode] = known.digest;
-    const auto view = take(leader.read());
-    for (const IndexEntry& wanted : theirs.entries) {
-        const auto known = own.find(wanted.inode);
-        if (known == own.end() || known->second != wanted.digest) {
-            takeover.entries.push_back(take(entry_as_stored(*view, wanted.inode)));
-        }
-        if (known != own.end()) own.erase(known);
-    }
-    for (const auto& gone : own) takeover.removed.push_back(gone.first);
-    std::reverse(takeover.entries.begin(), takeover.entries.end());
-    return takeover;
 }
 
 class TakeOverTest : public testing::Test {
