@@ -180,16 +180,16 @@ void FileSystem::write(OpenFile& file, std::uint64_t offset, std::string data, W
     }
     const bool is_at_start = offset == 0 && !mode.append;
     // Without data, it is the truncation that comes before the first write.
-    const bool is_first = !data.empty() && file.begin_write(is_at_start);
-    const bool replaces = is_first || (is_at_start && mode.truncate);
+    const auto kind = data.empty() ? OpenFile::WriteKind::Plain : file.begin_write();
+    const bool overwrites = is_at_start && (mode.truncate || kind != OpenFile::WriteKind::Plain);
     // The usual first write, into an empty file, stays a plain one for peers and for history.
-    if (replaces && !mode.truncate)
+    if (is_at_start && kind == OpenFile::WriteKind::Replacing && !mode.truncate)
         mode.truncate = attributes(file).value_or(Attributes()).size > data.size();
     WriteFile write;
     write.data = std::move(data);
     write.offset = static_cast<std::uint32_t>(offset);
     write.truncate = mode.truncate;
-    const int follows = mode.path.find && (replaces || mode.append) ? kFollowsMax : 0;
+    const int follows = mode.path.find && (overwrites || mode.append) ? kFollowsMax : 0;
     write_or_follow(file.shared_from_this(), std::move(write), std::move(mode), follows,
                     std::move(done));
 }

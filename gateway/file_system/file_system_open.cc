@@ -69,12 +69,13 @@ void OpenFile::overwrite() {
     edits_before_ = edits;
 }
 
-bool OpenFile::begin_write(bool is_at_start) {
+OpenFile::WriteKind OpenFile::begin_write() {
     const InodeNumber number = to_inode(current()->id_);
     const MutexLock lock(mutex_);
     if (!overwrites_) counted_in_->count_edit(number);
     const auto before = std::exchange(edits_before_, std::nullopt);
-    return is_at_start && before && before == counted_in_->edits(number);
+    if (!before) return WriteKind::Plain;
+    return before == counted_in_->edits(number) ? WriteKind::Replacing : WriteKind::First;
 }
 
 Caller OpenFile::opener() const {
@@ -167,6 +168,11 @@ Result<Attributes> FileSystem::attributes(const OpenFile& file) const {
     auto found = entries_->attributes(current->id());
     if (current->is_reused()) return fail(Errno::StaleHandle);
     return found;
+}
+
+bool FileSystem::was_removed_through(const MountId& mount, FileId id) const {
+    const auto removed = open_files_->removal(to_inode(id));
+    return removed && removed->removed_through == mount;
 }
 
 Result<std::string> FileSystem::read(const OpenFile& opened, std::uint64_t offset,

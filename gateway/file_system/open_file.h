@@ -76,8 +76,13 @@ private:
     Caller opener() const;
     /// Errors: StaleHandle, NoAccess. Call it after the view was taken.
     Status check_access(const Entries& entries, const store::ReadView& view) const;
-    /// Call it for each write. True if this one is to replace the content.
-    bool begin_write(bool is_at_start) CFSGATE_EXCLUDES(mutex_);
+    enum class WriteKind : std::uint8_t {
+        Plain,
+        First,      ///< after O_TRUNC, and another open has built on the content since
+        Replacing,  ///< the same, and none has
+    };
+    /// Call it for each write of data.
+    WriteKind begin_write() CFSGATE_EXCLUDES(mutex_);
     bool is_removed_elsewhere() const;
 
     /// An opener other than this host's root. Its access is checked again on every use.

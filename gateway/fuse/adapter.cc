@@ -14,11 +14,6 @@ void note_fate(HandleSlot& slot, const OpenFile& file) {
     if (file.is_displaced()) slot.flags |= HandleSlot::kDisplaced;
 }
 
-const MountId& this_mount() {
-    static const MountId mount{store::Door::Mount};
-    return mount;
-}
-
 RemovedSlot::Removal removal_of(const RemovedFile& file) {
     if (file.is_displaced) return RemovedSlot::kByStateTransfer;
     return file.removed_through == this_mount() ? RemovedSlot::kThroughThisMount

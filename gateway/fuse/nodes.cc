@@ -101,7 +101,7 @@ Nodes::Introduction Nodes::introduce(const Attributes& entry, const NodeName& na
     node.is_aside = false;
     node.is_uncached = is_uncached;
     node.named_until = Clock::now() + kNameIsBelieved;
-    node.told = entry;
+    node.told = entry.id;
     if (node.slot == nullptr) node.slot = table_.take();
     node.keep();
     if (node.slot != nullptr) node.slot->number = number.value();
@@ -153,10 +153,10 @@ void Nodes::note_transfer() {
     }
 }
 
-void Nodes::told(KernelNode node, const Attributes& attributes) {
+void Nodes::told(KernelNode node, FileId id) {
     const MutexLock lock(mutex_);
     const auto found = nodes_.find(node);
-    if (found != nodes_.end()) found->second.told = attributes;
+    if (found != nodes_.end()) found->second.told = id;
 }
 
 void Nodes::share(KernelNode node) {
@@ -234,7 +234,7 @@ Result<FileId> Nodes::occupant(KernelNode node) {
     if (*found == file_of(node) && !files_.numbers().is_reused(*found, Sequence())) return found;
     const auto other = files_.attributes(*found);
     if (other && (other->kind == FileKind::File) != state(node).is_file)
-        return fail(Errno::NotFound);
+        return fail(Errno::StaleHandle);
     return found;
 }
 

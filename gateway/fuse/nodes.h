@@ -44,7 +44,7 @@ public:
         bool is_named = false;     ///< a caller may still come by its name, without a look-up
         /// The entry that it was made for. None once that number was reused.
         std::optional<FileId> own;
-        std::optional<Attributes> told;  ///< the last that the kernel got from this process
+        FileId told;  ///< whose attributes the kernel got last from this process
     };
     struct Introduction {
         KernelNode node;
@@ -62,11 +62,12 @@ public:
     void renamed_here(FileId id, const NodeName& from, const NodeName& to) CFSGATE_EXCLUDES(mutex_);
     /// Tells the next process which numbers a state transfer is about to reuse.
     void note_transfer() CFSGATE_EXCLUDES(mutex_);
-    void told(KernelNode node, const Attributes& attributes) CFSGATE_EXCLUDES(mutex_);
+    void told(KernelNode node, FileId id) CFSGATE_EXCLUDES(mutex_);
     /// An open of the node has reached a file other than its own.
     void share(KernelNode node) CFSGATE_EXCLUDES(mutex_);
 
-    /// The entry of the node's kind at the node's path. Errors: NotFound; those of the store.
+    /// The entry at the node's path. Errors: NotFound; StaleHandle if it is of another kind; those of the
+    /// store.
     Result<FileId> occupant(KernelNode node) CFSGATE_EXCLUDES(mutex_);
     State state(KernelNode node) const CFSGATE_EXCLUDES(mutex_);
     /// The nodes that were made for this number, also before it was reused.
@@ -82,7 +83,7 @@ private:
         bool is_uncached = false;
         Sequence as_of;
         Clock::time_point named_until;
-        std::optional<Attributes> told;
+        FileId told;
         NameSlot* slot = nullptr;  ///< null if the table is full
 
         bool has(NameSlot::Flag flag) const { return (flags & flag) != 0; }

@@ -123,15 +123,12 @@ void do_rename(fuse_req_t request, fuse_ino_t parent, const char* name, fuse_ino
 
 // --- Attributes ---
 
-/// A node whose path is empty still has attributes, as a removed directory has on any file system. For a
-/// file, the request may be the permission check of an open, and an error would use up its only retry.
-void reply_last_attributes(MountAdapter& adapter, fuse_req_t request, KernelNode node,
-                           const Error& error) {
-    Nodes::State state = adapter.nodes.state(node);
-    if (error.code != Errno::StaleHandle || !state.told || (state.is_file && !state.is_named))
-        return reply_error(request, error);
-    state.told->nlink = 0;
-    reply_attributes(request, node, *state.told);
+/// The request may be the permission check of an open, for which the kernel then makes its only retry.
+void refuse_getattr(MountAdapter& adapter, fuse_req_t request, const Error& error) {
+    const pid_t thread = fuse_req_ctx(request)->pid;
+    if (error.code == Errno::StaleHandle && thread != 0 && !adapter.retries.of(thread))
+        adapter.retries.begin(thread);
+    reply_error(request, error);
 }
 
 void do_getattr(fuse_req_t request, fuse_ino_t ino, fuse_file_info* info) {
@@ -140,12 +137,12 @@ void do_getattr(fuse_req_t request, fuse_ino_t ino, fuse_file_info* info) {
     const pid_t thread = fuse_req_ctx(request)->pid;
     const auto meant =
         file_to_describe(adapter, thread, node, info != nullptr ? info->fh : 0, AttributeUse::Read);
-    if (!meant) return reply_last_attributes(adapter, request, node, meant.error());
+    if (!meant) return refuse_getattr(adapter, request, meant.error());
     const Target file = *meant;
     // stdio calls fstat() before its first write. If that waited, the truncation would be published alone.
     if (!adapter.held.pending(file.id) || adapter.held.is_held_by(thread, file.id)) {
         const auto found = adapter.files.attributes(file.id, file.as_of);
-        if (!found) return reply_last_attributes(adapter, request, node, found.error());
+        if (!found) return refuse_getattr(adapter, request, found.error());
         return reply_attributes(request, node, found);
     }
     const auto later = [&adapter, file,
@@ -315,7 +312,7 @@ private:
 void list(fuse_req_t request, fuse_ino_t ino, std::size_t size, off_t offset, bool plus) {
     MountAdapter& adapter = begin(request);
     const Caller caller = caller_of(request);
-    const auto directory = directory_of(request, ino, ESTALE);
+    const auto directory = directory_of(request, ino);
     if (!directory) return;
     ListingBuffer buffer(adapter, request, KernelNode(ino), *caller.as_of, size, plus);
     const auto status =
@@ -328,7 +325,7 @@ void list(fuse_req_t request, fuse_ino_t ino, std::size_t size, off_t offset, bo
 
 void do_opendir(fuse_req_t request, fuse_ino_t ino, fuse_file_info* info) {
     begin(request);
-    if (directory_of(request, ino, ESTALE)) fuse_reply_open(request, info);
+    if (directory_of(request, ino)) fuse_reply_open(request, info);
 }
 
 void do_readdir(fuse_req_t request, fuse_ino_t ino, std::size_t size, off_t offset,

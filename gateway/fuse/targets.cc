@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/fuse/targets.h"
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cstdint>
+#include <fstream>
 #include <string>
 #include <vector>
 
 namespace cfsgate::gateway::fuse {
 namespace {
+
+constexpr int kAncestorsMax = 16;
 
 Result<Target> file_behind(const Handle& handle) {
     const auto file = handle.file->current();
@@ -38,6 +42,36 @@ HandlePtr find_own_handle(std::vector<HandlePtr> handles, pid_t thread) {
     return nullptr;
 }
 
+/// 0 if that is unknown.
+pid_t parent_of(pid_t thread) {
+    std::ifstream file("/proc/" + std::to_string(thread) + "/status");
+    pid_t parent = 0;
+    for (std::string word; file >> word;) {
+        if (word == "PPid:" && file >> parent) break;
+    }
+    return parent;
+}
+
+/// A writable handle of this file that the caller's process or one of its ancestors has opened.
+HandlePtr find_inherited_writer(std::vector<HandlePtr> handles, pid_t thread, FileId id) {
+    std::erase_if(handles, [id](const HandlePtr& handle) {
+        return handle->file->id() != id || !handle->file->mode().write;
+    });
+    for (int depth = 0; !handles.empty() && thread != 0 && depth < kAncestorsMax; ++depth) {
+        if (HandlePtr own = find_own_handle(handles, thread)) return own;
+        thread = parent_of(thread);
+    }
+    return nullptr;
+}
+
+/// Whether the caller has just found the node by a look-up of its own. Thread 0 has no retries on record,
+/// and needs the node's own file only if nothing has the path.
+bool was_looked_up(pid_t thread, const std::optional<OpenRetry>& retry, KernelNode node,
+                   const Nodes::State& state, bool has_occupant) {
+    if (thread != 0) return retry && retry->found == node;
+    return !has_occupant && state.is_named && state.is_uncached;
+}
+
 }  // namespace
 
 bool is_same_process(pid_t thread, pid_t other) {
@@ -57,12 +91,21 @@ Result<Target> file_to_open(MountAdapter& adapter, pid_t thread, KernelNode node
     const auto occupant = adapter.nodes.occupant(node);
     const Nodes::State state = adapter.nodes.state(node);
     if (occupant && *occupant == state.own) return Target{*occupant, now};
-    const bool was_looked_up = thread != 0 ? retry && retry->found == node
-                                           : !occupant && state.is_named && state.is_uncached;
-    if (was_looked_up && state.own) return Target{*state.own, now};
+    if (was_looked_up(thread, retry, node, state, occupant.has_value()) && state.own)
+        return Target{*state.own, now};
+    // Reopening /dev/fd/N looks just like opening a bind mount.
+    if (state.own && adapter.files.was_removed_through(this_mount(), *state.own)) {
+        const HandlePtr held =
+            find_inherited_writer(adapter.handles.open_on(node), thread, *state.own);
+        if (held && !occupant) return Target{*state.own, now};
+        if (held && (flags & O_ACCMODE) != O_RDONLY) {
+            if (!retry) adapter.retries.begin(thread);
+            return fail(Errno::StaleHandle);
+        }
+    }
     // Only a bind mount can come once the name has expired. It needs the retry only to make the kernel ask
     // for the size, at which sendfile stops.
-    const bool has_right_size = occupant && state.told && state.told->id == *occupant;
+    const bool has_right_size = occupant && state.told == *occupant;
     if (retry || thread == 0 || (!state.is_named && has_right_size))
         return file_at_path(occupant, now);
     adapter.retries.begin(thread);
@@ -77,6 +120,13 @@ Result<Target> file_to_describe(MountAdapter& adapter, pid_t thread, KernelNode 
     const Nodes::State state = adapter.nodes.state(node);
     if (occupant && *occupant == state.own && !state.is_shared) return Target{*occupant, now};
     const auto retry = adapter.retries.of(thread);
+    if (!state.is_file && !occupant) {
+        // After a removal through this mount, only a descriptor or a working directory can ask.
+        const bool is_held =
+            state.own && adapter.files.was_removed_through(this_mount(), *state.own);
+        if (is_held) return Target{*state.own, now};
+        return tl::unexpected(occupant.error());
+    }
     // The permission check before the second open of a bind mount.
     if (occupant && state.is_file && retry && retry->found == KernelNode())
         return Target{*occupant, now};
@@ -85,7 +135,8 @@ Result<Target> file_to_describe(MountAdapter& adapter, pid_t thread, KernelNode 
     // The caller may have inherited a descriptor.
     const bool prefers_open_file = use == AttributeUse::Read && !state.is_shared;
     if (!handles.empty() && (!occupant || prefers_open_file)) return file_behind(*handles.front());
-    const bool came_by_name = (state.is_aside && state.is_named) || (retry && retry->found == node);
+    const bool came_by_name = (state.is_aside && state.is_named) ||
+                              was_looked_up(thread, retry, node, state, occupant.has_value());
     // An open with pages may have begun since the handles were listed.
     const bool needs_own_size = state.is_file && prefers_open_file && !came_by_name &&
                                 !adapter.cache.admit_other_size(node);

@@ -10,6 +10,10 @@
 // serves several files, and is never cached again. Callers outside the daemon's PID namespace all
 // appear as thread 0, so their retries cannot be recognized, and they follow the path at once.
 //
+// Reopening /dev/fd/N comes without a look-up too. So if the caller has a file open for writing that this
+// mount has removed, it gets that file while the path is empty. If another file has the path and the
+// caller wants to write, either may be meant, and the open fails.
+//
 // GETATTR and SETATTR have no handle even when they come from a descriptor, as for fstat(). They reach
 // the file of the caller's newest descriptor on the node, and otherwise the one that has the path now.
 #pragma once
@@ -36,7 +40,7 @@ Result<Target> file_to_open(MountAdapter& adapter, pid_t thread, KernelNode node
 
 enum class AttributeUse : std::uint8_t { Read, Change };
 
-/// `handle` is the request's, or 0. Errors: StaleHandle.
+/// `handle` is the request's, or 0. Errors: StaleHandle; NotFound for a directory.
 Result<Target> file_to_describe(MountAdapter& adapter, pid_t thread, KernelNode node,
                                 std::uint64_t handle, AttributeUse use);
 

@@ -71,11 +71,10 @@ fuse_entry_param introduce(MountAdapter& adapter, const Attributes& attributes,
     return entry;
 }
 
-std::optional<FileId> directory_of(fuse_req_t request, fuse_ino_t node, int if_missing) {
+std::optional<FileId> directory_of(fuse_req_t request, fuse_ino_t node) {
     const auto found = adapter_of(request).nodes.occupant(KernelNode(node));
     if (found) return *found;
-    const Errno code = found.error().code;
-    fuse_reply_err(request, code == Errno::NotFound ? if_missing : to_file_error(code));
+    reply_error(request, found.error());
     return {};
 }
 
@@ -88,7 +87,7 @@ void reply_attributes(fuse_req_t request, KernelNode node, const Result<Attribut
     MountAdapter& adapter = adapter_of(request);
     const Nodes::State state = adapter.nodes.state(node);
     const bool is_own = attributes->id == state.own;
-    adapter.nodes.told(node, *attributes);
+    adapter.nodes.told(node, attributes->id);
     if (is_own) adapter.cache.told(node, *attributes);
     // Otherwise the next caller may mean another file.
     const bool may_cache = is_own && attributes->nlink > 0 && !state.is_shared;

@@ -19,8 +19,8 @@ struct stat to_stat(const Attributes& attributes);
 /// The answer that introduces an entry to the kernel, which then holds one more reference to it.
 fuse_entry_param introduce(MountAdapter& adapter, const Attributes& attributes,
                            const NodeName& name, pid_t thread, Sequence as_of);
-/// The directory at the node's path. If there is none, this answers the request with `if_missing`.
-std::optional<FileId> directory_of(fuse_req_t request, fuse_ino_t node, int if_missing = ENOENT);
+/// The directory at the node's path. If there is none, this answers the request.
+std::optional<FileId> directory_of(fuse_req_t request, fuse_ino_t node);
 OpenMode to_mode(int flags);
 HandlePtr handle_of(const MountAdapter& adapter, const fuse_file_info* info);
 

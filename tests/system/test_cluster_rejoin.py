@@ -185,9 +185,9 @@ def test_a_write_does_not_reach_the_file_that_has_its_inode_number_after_a_split
                  lambda node: opened.append(os.open(f"{node.tree}/sdn/fw", os.O_DIRECTORY))):
         step(n3)
         await_group(*ring.nodes)
-        with cfs.raises(errno.ENOENT, errno.ESTALE):
+        with cfs.raises(errno.ENOENT):
             os.unlink("cluster.fw", dir_fd=scratch)
-        with cfs.raises(errno.ENOENT, errno.ESTALE):
+        with cfs.raises(errno.ENOENT):
             os.open("junk", os.O_CREAT | os.O_WRONLY, dir_fd=scratch)
     hand_over(n3)
     assert os.listdir(f"{n3.tree}/sdn") == ["fw"] and os.listdir(opened[1]) == ["cluster.fw"]

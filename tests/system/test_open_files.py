@@ -176,3 +176,32 @@ def test_a_redirection_into_a_replaced_bound_file_is_one_change(daemon, bind):
 
     # On a busy machine, a shell can be too slow for the hold.
     cfs.wait_for(is_one_change, "an overwrite without an empty file")
+
+
+@pytest.mark.parametrize("command, fields", [("rm", {}), ("mv", {"target": "elsewhere"})])
+def test_a_name_is_gone_as_soon_as_its_removal_is_acknowledged(daemon, command, fields):
+    """Otherwise cp -n skips its copy, and reports success."""
+    for path in ("d/f", "d"):
+        assert os.path.exists(daemon.path(path))
+        daemon.request(command, path=path, **{key: f"{value}-{len(path)}"
+                                              for key, value in fields.items()})
+        with cfs.raises(errno.ENOENT):
+            os.stat(daemon.path(path))
+
+
+def test_reopening_a_deleted_temporary_file_overwrites_no_other(daemon, open_file):
+    reopened = f"/dev/fd/{open_file(os.O_RDWR)}"
+    os.unlink(daemon.path("d/f"))
+    cfs.write(reopened, b"scratch")
+    assert cfs.read(reopened) == b"scratch"
+    daemon.put("d/f", b"theirs")
+    assert cfs.in_child(cfs.errno_of, cfs.write, reopened, b"scratch") == "ESTALE"
+    assert daemon.get("d/f") == b"theirs"
+
+
+def test_an_overwrite_follows_the_path_also_after_an_append(daemon, open_file):
+    overwrites = open_file(os.O_WRONLY | os.O_TRUNC)
+    cfs.in_child(cfs.write, daemon.path("d/f"), b"appended", os.O_WRONLY | os.O_APPEND)
+    save_by_socket(daemon, "d/f", b"a much longer text")
+    os.write(overwrites, b"mine")
+    assert daemon.get("d/f") == b"mine"

@@ -124,8 +124,9 @@ TEST_F(TargetsTest, ADirectoryFollowsItsPathButNotToAFile) {
     make_directory(kRootId, "d");
     const KernelNode node = look_up("d");
     take(rmdir(kRootId, "d"));
-    save("d");
     EXPECT_EQ(code_of(adapter->nodes.occupant(node)), Errno::NotFound);
+    save("d");
+    EXPECT_EQ(code_of(adapter->nodes.occupant(node)), Errno::StaleHandle);
     take(unlink(kRootId, "d"));
     const FileId next = make_directory(kRootId, "d");
     hand_over();
