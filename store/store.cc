@@ -257,6 +257,7 @@ Status StoreImpl::write_and_commit(std::unique_ptr<TreeWriter> tree, Sequence la
         }
         return committed;
     }
+    ++publications_;
     if (health_.end_trouble()) log_->info("store writes have resumed");
     checkpoints_.committed(last, in_memory, has_configuration);
     if (has_configuration) ++configuration_changes_;

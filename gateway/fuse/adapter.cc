@@ -10,8 +10,8 @@ namespace cfsgate::gateway::fuse {
 namespace {
 
 void note_fate(HandleSlot& slot, const OpenFile& file) {
-    if (file.is_reused()) slot.flags |= HandleSlot::kReused | HandleSlot::kDisplaced;
-    if (file.is_displaced()) slot.flags |= HandleSlot::kDisplaced;
+    if (!file.is_displaced()) return;
+    slot.flags |= HandleSlot::kDisplaced | (file.is_reused() ? HandleSlot::kReused : 0U);
 }
 
 RemovedSlot::Removal removal_of(const RemovedFile& file) {

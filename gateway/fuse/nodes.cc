@@ -138,6 +138,7 @@ void Nodes::renamed_here(FileId id, const NodeName& from, const NodeName& to) {
         node.is_aside =
             node.has(NameSlot::kFile) && from.parent == to.parent && to.name == from.name + "~";
         if (node.is_aside) continue;
+        ++renames_;
         node.name = to;
         node.hash = hash_name(to.name);
         node.keep();
@@ -170,7 +171,7 @@ void Nodes::share(KernelNode node) {
 Nodes::State Nodes::state(KernelNode number) const {
     const MutexLock lock(mutex_);
     const auto found = nodes_.find(number);
-    const Node unknown;
+    static const Node unknown;
     const Node& node = found == nodes_.end() ? unknown : found->second;
     return {.is_file = node.has(NameSlot::kFile),
             .is_shared = node.has(NameSlot::kFollowed),
@@ -225,6 +226,24 @@ Result<FileId> Nodes::find_by_path(KernelNode node) {
 }
 
 Result<FileId> Nodes::occupant(KernelNode node) {
+    if (file_of(node) == kRootId || to_virtual(file_of(node))) return file_of(node);
+    Moment now{files_.publications()};
+    {
+        const MutexLock lock(mutex_);
+        now.renames = renames_;
+        const auto known = nodes_.find(node);
+        if (known != nodes_.end() && known->second.resolved == now) return known->second.occupant;
+    }
+    const FileId found = CFSGATE_TRY(resolve(node));
+    const MutexLock lock(mutex_);
+    if (const auto known = nodes_.find(node); known != nodes_.end()) {
+        known->second.occupant = found;
+        known->second.resolved = now;
+    }
+    return found;
+}
+
+Result<FileId> Nodes::resolve(KernelNode node) {
     auto found = find_by_path(node);
     if (!found) {
         const Errno code = found.error().code;

@@ -6,9 +6,9 @@
 // because they had the same number. An entry that keeps its name keeps its node, since the kernel
 // detaches whatever is mounted on a name whose node changes.
 //
-// A node means its path, which is resolved again for each request. Working directories and bind mounts
-// therefore follow their path, and nothing here depends on having been told of a change. Only a rename
-// through this mount changes a node's name, because the kernel then moves its own entry too.
+// A node means its path, which a request resolves again unless the tree is unchanged. Working directories
+// and bind mounts therefore follow their path, and nothing here depends on having been told of a change.
+// Only a rename through this mount changes a node's name, because the kernel then moves its own entry too.
 //
 // targets.h says when a request reaches the node's own file instead.
 #pragma once
@@ -74,6 +74,13 @@ public:
     std::vector<KernelNode> of(FileId id) const CFSGATE_EXCLUDES(mutex_);
 
 private:
+    /// A path leads to the same entry as long as both stay the same.
+    struct Moment {
+        std::uint64_t publications = 0;
+        std::uint64_t renames = 0;
+
+        friend bool operator==(const Moment&, const Moment&) = default;
+    };
     struct Node {
         NodeName name;
         std::uint64_t hash = 0;  ///< of the name
@@ -84,6 +91,8 @@ private:
         Sequence as_of;
         Clock::time_point named_until;
         FileId told;
+        FileId occupant;  ///< at `resolved`
+        Moment resolved;
         NameSlot* slot = nullptr;  ///< null if the table is full
 
         bool has(NameSlot::Flag flag) const { return (flags & flag) != 0; }
@@ -98,6 +107,7 @@ private:
     std::vector<KernelNode> known_nodes(FileId id) const CFSGATE_REQUIRES(mutex_);
     KernelNode choose(const Attributes& entry, KernelNode parent, std::uint64_t hash) const
         CFSGATE_REQUIRES(mutex_);
+    Result<FileId> resolve(KernelNode node) CFSGATE_EXCLUDES(mutex_);
     Result<FileId> find_by_path(KernelNode node) CFSGATE_EXCLUDES(mutex_);
     Result<FileId> find_by_hash(FileId directory, const Step& step) CFSGATE_EXCLUDES(mutex_);
 
@@ -106,6 +116,7 @@ private:
     mutable Mutex mutex_;
     std::unordered_map<KernelNode, Node> nodes_ CFSGATE_GUARDED_BY(mutex_);
     std::unordered_multimap<FileId, KernelNode> further_ CFSGATE_GUARDED_BY(mutex_);
+    std::uint64_t renames_ CFSGATE_GUARDED_BY(mutex_) = 1;  ///< of nodes; no Moment has 0
 };
 
 }  // namespace cfsgate::gateway::fuse

@@ -57,6 +57,7 @@ public:
     LockLeases& lock_leases() override { return tree_.leases(); }
     JournalStatus journal_status() const override;
     std::uint64_t configuration_changes() const override { return configuration_changes_; }
+    std::uint64_t publications() const override { return publications_; }
     std::optional<OldestReader> oldest_reader() const override {
         return tree_.environment().oldest_reader();
     }
@@ -114,6 +115,7 @@ private:
     TakeoverObserver takeover_observer_;
     std::atomic<bool> short_of_space_{false};
     std::atomic<std::uint64_t> configuration_changes_{0};
+    std::atomic<std::uint64_t> publications_{0};
     /// The start, as long as a full disk keeps it from finishing. Used under batch_mutex_.
     std::unique_ptr<Start> start_;
     std::atomic<bool> is_started_{false};

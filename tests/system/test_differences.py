@@ -89,7 +89,10 @@ def replace_elsewhere(place):
     with opened(f"{place.here}/f", os.O_RDWR | os.O_DIRECT) as descriptor:
         cfs.replace(f"{place.others[0]}/f", b"new")
         read_old(descriptor)
-        assert cfs.errno_of(os.pwrite, descriptor, cfs.aligned(4096), 0) == "ESTALE"
+        error = cfs.errno_of(os.pwrite, descriptor, cfs.aligned(4096), 0)
+        if place.interface == "9p":  # Linux 6.12 writes nothing, and keeps the error for fsync
+            error = error or cfs.errno_of(os.fsync, descriptor)
+        assert error == "ESTALE"
     return "It is read-only, for up to 60 s" if place.interface == "nfs" else "It stays readable"
 
 
