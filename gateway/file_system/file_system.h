@@ -95,8 +95,6 @@ public:
     /// while it is open, and for a moment after.
     Result<Attributes> attributes(FileId id, std::optional<Sequence> as_of = {}) const;
     Result<Attributes> attributes(const OpenFile& file) const;
-    /// False also if the entry is not open, and was removed too long ago to tell.
-    bool was_removed_through(const MountId& mount, FileId id) const;
     /// For an entry that the caller knows by its number alone. Errors: StaleHandle, also for a removed entry that
     /// is open; NoAccess.
     Result<Attributes> attributes(const Caller& caller, FileId id) const;

@@ -170,11 +170,6 @@ Result<Attributes> FileSystem::attributes(const OpenFile& file) const {
     return found;
 }
 
-bool FileSystem::was_removed_through(const MountId& mount, FileId id) const {
-    const auto removed = open_files_->removal(to_inode(id));
-    return removed && removed->removed_through == mount;
-}
-
 Result<std::string> FileSystem::read(const OpenFile& opened, std::uint64_t offset,
                                      std::size_t count) const {
     const auto current = opened.current();

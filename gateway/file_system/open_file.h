@@ -28,7 +28,7 @@
 
 #include "gateway/file_system/types.h"
 #include "store/base/mutex.h"
-#include "store/tree/read_view.h"
+#include "store/store.h"
 
 namespace cfsgate::gateway {
 

@@ -14,6 +14,8 @@ void note_fate(HandleSlot& slot, const OpenFile& file) {
     slot.flags |= HandleSlot::kDisplaced | (file.is_reused() ? HandleSlot::kReused : 0U);
 }
 
+MountId this_mount() { return {store::Door::Mount}; }
+
 RemovedSlot::Removal removal_of(const RemovedFile& file) {
     if (file.is_displaced) return RemovedSlot::kByStateTransfer;
     return file.removed_through == this_mount() ? RemovedSlot::kThroughThisMount

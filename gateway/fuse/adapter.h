@@ -14,8 +14,6 @@
 
 namespace cfsgate::gateway::fuse {
 
-inline MountId this_mount() { return {store::Door::Mount}; }
-
 /// Supplementary groups of a caller, from the kernel's record of its thread.
 class ProcGroups final : public GroupSource {
 public:

@@ -146,6 +146,7 @@ struct NameSlot {
         /// No node, but a thread's pending retry (open_retries.h), with the node that it has found in
         /// `name_hash`. Releases before 0.5.0 take it for a node that the kernel never asks about.
         kRetry = 8,
+        kDeletedHere = 16,      ///< Nodes::State::is_deleted_here; releases before 0.5.0 ignore it
         kGeneration = 1U << 16  ///< from this bit up, release 0.4.0 counts the node's generations
     };
 

@@ -145,6 +145,15 @@ void Nodes::renamed_here(FileId id, const NodeName& from, const NodeName& to) {
     }
 }
 
+void Nodes::deleted_here(FileId id) {
+    const MutexLock lock(mutex_);
+    for (const KernelNode number : known_nodes(id)) {
+        Node& node = nodes_.at(number);
+        node.flags |= NameSlot::kDeletedHere;
+        node.keep();
+    }
+}
+
 void Nodes::note_transfer() {
     const MutexLock lock(mutex_);
     for (auto& [number, node] : nodes_) {
@@ -175,6 +184,7 @@ Nodes::State Nodes::state(KernelNode number) const {
     const Node& node = found == nodes_.end() ? unknown : found->second;
     return {.is_file = node.has(NameSlot::kFile),
             .is_shared = node.has(NameSlot::kFollowed),
+            .is_deleted_here = node.has(NameSlot::kDeletedHere),
             .is_aside = node.is_aside,
             .is_uncached = node.is_uncached,
             .is_named = Clock::now() < node.named_until,

@@ -38,10 +38,11 @@ public:
 
     struct State {
         bool is_file = false;
-        bool is_shared = false;    ///< an open has reached a file other than its own
-        bool is_aside = false;     ///< the kernel has it as NAME~, while it stands for NAME
-        bool is_uncached = false;  ///< the kernel was last told not to cache its name
-        bool is_named = false;     ///< a caller may still come by its name, without a look-up
+        bool is_shared = false;        ///< an open has reached a file other than its own
+        bool is_deleted_here = false;  ///< by unlink or rmdir through this mount
+        bool is_aside = false;         ///< the kernel has it as NAME~, while it stands for NAME
+        bool is_uncached = false;      ///< the kernel was last told not to cache its name
+        bool is_named = false;         ///< a caller may still come by its name, without a look-up
         /// The entry that it was made for. None once that number was reused.
         std::optional<FileId> own;
         FileId told;  ///< whose attributes the kernel got last from this process
@@ -60,6 +61,7 @@ public:
     /// True if that was the kernel's last reference.
     bool forget(KernelNode node, std::uint64_t count) CFSGATE_EXCLUDES(mutex_);
     void renamed_here(FileId id, const NodeName& from, const NodeName& to) CFSGATE_EXCLUDES(mutex_);
+    void deleted_here(FileId id) CFSGATE_EXCLUDES(mutex_);
     /// Tells the next process which numbers a state transfer is about to reuse.
     void note_transfer() CFSGATE_EXCLUDES(mutex_);
     void told(KernelNode node, FileId id) CFSGATE_EXCLUDES(mutex_);

@@ -78,7 +78,13 @@ void remove(fuse_req_t request, fuse_ino_t parent, const char* name, FileKind ki
     const Caller caller = caller_of(request);
     const auto directory = directory_of(request, parent);
     if (!directory) return;
-    Order order = order_of(caller, answer_status(adapter.interrupts.watch(request)));
+    const auto done =
+        [&adapter, reply = adapter.interrupts.watch(request)](const Result<ChangeEffect>& removed) {
+            if (!removed) return reply->error(removed.error().code);
+            adapter.nodes.deleted_here(removed->id);
+            reply->success();
+        };
+    Order order = order_of(caller, FileSystem::Done<ChangeEffect>(done));
     if (adapter.repeats.answer_removal(order, *directory, name)) return;
     adapter.files.remove(std::move(order), *directory, name, kind);
 }

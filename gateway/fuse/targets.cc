@@ -94,7 +94,7 @@ Result<Target> file_to_open(MountAdapter& adapter, pid_t thread, KernelNode node
     if (was_looked_up(thread, retry, node, state, occupant.has_value()) && state.own)
         return Target{*state.own, now};
     // Reopening /dev/fd/N looks just like opening a bind mount.
-    if (state.own && adapter.files.was_removed_through(this_mount(), *state.own)) {
+    if (state.own && state.is_deleted_here) {
         const HandlePtr held =
             find_inherited_writer(adapter.handles.open_on(node), thread, *state.own);
         if (held && !occupant) return Target{*state.own, now};
@@ -122,9 +122,7 @@ Result<Target> file_to_describe(MountAdapter& adapter, pid_t thread, KernelNode 
     const auto retry = adapter.retries.of(thread);
     if (!state.is_file && !occupant) {
         // After a removal through this mount, only a descriptor or a working directory can ask.
-        const bool is_held =
-            state.own && adapter.files.was_removed_through(this_mount(), *state.own);
-        if (is_held) return Target{*state.own, now};
+        if (state.own && state.is_deleted_here) return Target{*state.own, now};
         return tl::unexpected(occupant.error());
     }
     // The permission check before the second open of a bind mount.

@@ -11,7 +11,7 @@
 // appear as thread 0, so their retries cannot be recognized, and they follow the path at once.
 //
 // Reopening /dev/fd/N comes without a look-up too. So if the caller has a file open for writing that this
-// mount has removed, it gets that file while the path is empty. If another file has the path and the
+// mount has deleted, it gets that file while the path is empty. If another file has the path and the
 // caller wants to write, either may be meant, and the open fails.
 //
 // GETATTR and SETATTR have no handle even when they come from a descriptor, as for fstat(). They reach

@@ -12,13 +12,16 @@ import pytest
 import cfs
 import cluster
 import nfs_rpc
+import test_cluster_rejoin
 from harness.clusters import connect_over_nfs
 from harness.forks import (await_group, cfsgate, cluster_status, content, force_quorum, hand_over,
                            save)
-from test_cluster_rejoin import isolate_n3, ring, running  # noqa: F401 (fixtures)
+from test_cluster_rejoin import isolate_n3
 
 pytestmark = [pytest.mark.ci, pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster"),
               pytest.mark.seconds(300)]
+
+ring, running = test_cluster_rejoin.ring, test_cluster_rejoin.running
 
 
 def make_secrets(node, directory):
@@ -92,8 +95,7 @@ def test_an_overwrite_that_waits_for_the_sync_shows_no_empty_file(ring):
 
     n3.start_daemon()
     cfs.wait_for(lambda: cluster_status(n3).get("awaits_sync"), "n3 awaits its peers", 30, 0.05)
-    script = ("import os, sys; os.write(os.open(sys.argv[1], os.O_WRONLY | os.O_CREAT | os.O_TRUNC),"
-              " b'n3')")
+    script = "import sys; open(sys.argv[1], 'w').write('n3')"
     writers = [n3.spawn("python3", "-c", script, f"/etc/pve/waits-{name}/f") for name in names]
     cfs.wait_for(lambda: cluster_status(n3)["held"] == len(writers), "all writers wait", 30, 0.05)
     for node in (n1, n2):

@@ -12,9 +12,12 @@ import signal
 import pytest
 
 import cfs
-from test_file_binds import bind, daemon, restart, save_by_socket  # noqa: F401 (fixtures)
+import test_file_binds
+from test_file_binds import restart, save_by_socket
 
 pytestmark = pytest.mark.lane("cluster")  # mostly waits for the kernel's caches
+
+bind, daemon = test_file_binds.bind, test_file_binds.daemon
 
 EVENTS = {"nothing": lambda daemon: None, "handover": restart,
           "crash": lambda daemon: restart(daemon, signal.SIGKILL)}
@@ -31,8 +34,8 @@ def open_file(daemon):
 
 
 def run_across(daemon, event, scenario, times):
-    """Runs scenario(wait) in a child, and causes the event at each wait(). A process with a writable
-    descriptor cannot start the next daemon, because its exec would wait for a flush."""
+    """Runs scenario(wait) in a child, and causes the event at each wait(). A process with a
+    writable descriptor cannot start the next daemon, because its exec would wait for a flush."""
     with cfs.Waiting() as child:
         child.start(scenario, child.pause)
         for _ in range(times):
@@ -205,3 +208,10 @@ def test_an_overwrite_follows_the_path_also_after_an_append(daemon, open_file):
     save_by_socket(daemon, "d/f", b"a much longer text")
     os.write(overwrites, b"mine")
     assert daemon.get("d/f") == b"mine"
+
+
+def test_a_bound_log_stays_writable_after_sed_has_replaced_it(daemon, bind):
+    bound = bind()
+    script = f"exec 3>>{bound}; sed -i s/first/edited/ {daemon.path('d/f')}; printf + >>{bound}"
+    cfs.run("bash", "-ec", script, check=True)
+    assert daemon.get("d/f") == b"edited+"
