@@ -74,6 +74,16 @@ def test_only_a_retransmitted_call_may_find_its_own_effect():
         assert found([other], {}, **restart()) == [FAILED]
 
 
+def test_only_a_retransmitted_release_of_the_same_lock_may_remove_it():
+    release = did("lock", node="n2", seconds=5)._replace(interface="nfs", retransmitted=True)
+    hold = did("hold", "lock", node="n2")._replace(interface="nfs")
+    call = did("lock", result="ENOENT", begin=3)._replace(last_error="rmdir /etc/pve/lock")
+    assert found([hold, release, call], {}, **restart()) == [Excuse.LOCK_RELEASED_TWICE]
+    for others in ([hold, release._replace(retransmitted=False)], [hold, release._replace(end=2)],
+                   [hold._replace(token="other"), release]):
+        assert found([*others, call], {}, **restart()) == [FAILED]
+
+
 def test_only_nfs_may_wait_beyond_the_deadline():
     assert found([did("share", seconds=32)._replace(interface="nfs")], {}) == [Excuse.NFS_WAIT]
 

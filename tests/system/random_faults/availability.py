@@ -3,7 +3,7 @@
 import collections
 import math
 
-from random_faults.client import OK, WRONG
+from random_faults.client import MOUNT, OK, WRONG
 from random_faults.excuses import Excuse, Finding
 from random_faults.expected import Manner
 
@@ -19,6 +19,17 @@ def _was_replaced_meanwhile(write, operations):
         (one.kind, one.result) == ("share", OK) and one.token not in in_place
         and one.node != write.node and one.begin < write.end and write.begin < one.end
         for one in operations)
+
+
+def _was_released_again(call, operations):
+    """An earlier holder's RMDIR was applied, and then once more as a retransmission."""
+    holds = [one for one in operations if (one.kind, one.interface) == ("hold", "nfs")
+             and call.last_error == f"rmdir {MOUNT}/{one.token}"]
+    return call.result == "ENOENT" and any(
+        (one.kind, one.interface, one.node) == ("lock", "nfs", hold.node) and one.retransmitted
+        and one.begin <= hold.begin and hold.end <= one.end
+        and one.begin < call.end and call.begin < one.end
+        for hold in holds for one in operations)
 
 
 def _stop_of(node, expected):
@@ -62,7 +73,8 @@ def _limit_of_restart(call, operations, expected):
 def _during_restarts(failures, operations, expected):
     in_flight = collections.Counter()
     for one in failures:
-        excuse = _limit_of_stop(one, operations, expected)
+        excuse = (Excuse.LOCK_RELEASED_TWICE if _was_released_again(one, operations)
+                  else _limit_of_stop(one, operations, expected))
         if not excuse and (excuse := _limit_of_restart(one, operations, expected)):
             in_flight[one.node, one.interface, one.kind] += 1
         yield Finding("a restart failed a call", one, excuse)

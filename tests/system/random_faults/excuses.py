@@ -40,6 +40,7 @@ class Excuse(enum.Enum):
     UNMOUNTED = "a call or an open file failed because the service was stopped", HANDOVER
     OLD_KERNEL = "EIO for a request in flight before Linux 6.9", HANDOVER
     NFS_RETRANSMISSION = "a retransmitted NFS call found its own or a later effect", NFS
+    LOCK_RELEASED_TWICE = "a retransmitted NFS RMDIR removed the next holder's lock", NFS
     NFS_WAIT = "an NFS call waited beyond the deadline", NFS
 
     def __init__(self, case, limit):
