@@ -389,7 +389,7 @@ TEST_F(TakeOverTest, RandomHistoriesFromOneTreeOn) {
 // --- Refusals ---
 
 TEST_F(TakeOverTest, AWrongResultIsRefusedAndNothingHappens) {
-    make_both({folder(2, 0, "d"), file(3, 2, "f", "ours")},
+    make_both({folder(2, 0, "d"), file(3, 2, "f", "ours"), file(50, 0, "removed", "")},
               {folder(2, 0, "d"), file(3, 2, "f", "theirs"), file(4, 0, "g", "")});
     const Takeover good = takeover_of(*leader, *store);
     int observed = 0;
