@@ -9,7 +9,7 @@
 //   the same mount    The write changes a private copy, as temporary files require.
 //   a state transfer  StaleHandle, because the writer may have built on an outdated tree.
 //   anyone else       A write that needs nothing of the old content goes to the file that has the
-//                     path now, which is opened anew. Those are appends, and the first write after
+//                     path now, which it opens. Those are appends, and the first write after
 //                     O_TRUNC. Reads follow it there, and locks do not. Other writes get StaleHandle.
 //
 // The first write after O_TRUNC replaces the content, even if the truncation was published long

@@ -9,7 +9,7 @@
 //   - that of an entry with another path, unless both trees are known to have created it;
 //   - all above the new tree's version, up to the old one's, because the new tree will assign them.
 //
-// Whoever keeps a number also keeps the moment at which it was found, as a journal sequence. A
+// A front end keeps each number with the moment at which it was found, as a journal sequence. A
 // transfer is recorded here before its tree is published, so a check that follows a read of the tree
 // cannot miss it.
 //

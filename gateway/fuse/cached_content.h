@@ -8,7 +8,7 @@
 // If the kernel may have an old size, it is made to ask again first.
 //
 // A change drops the attributes before it is acknowledged, which waits for nothing in the kernel.
-// Dropping pages waits for whoever is reading them, so the thread "fuse-notify" does that, and no write
+// Dropping pages waits for reads in progress, so the thread "fuse-notify" does that, and no write
 // waits for it. The kernel knows the effect of its own writes, and is not told of those.
 #pragma once
 
