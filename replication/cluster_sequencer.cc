@@ -108,8 +108,8 @@ public:
             done(std::move(outcome));
         };
         if (stopped_) return done(fail(Errno::NoAccess, "the daemon is stopping"));
-        if (withholds_ha_locks_ && writes_ha_lock(submission.operation))
-            return done(fail(Errno::NoAccess, "an HA guest may be running twice"));
+        if (const Status allowed = guard_(submission.operation); !allowed)
+            return done(tl::unexpected(allowed.error()));
         if (conf_observer_ && writes_corosync_conf(submission.operation)) {
             // The reload can cost this node its quorum, so a later close() could not confirm it.
             submission.need = Need::Durable;
@@ -154,7 +154,7 @@ public:
     void observe_transfers(TransferObserver observer) override {
         transfer_observer_ = std::move(observer);
     }
-    void withhold_ha_locks(bool withholds) override { withholds_ha_locks_ = withholds; }
+    void guard_changes(ChangeGuard guard) override { guard_ = std::move(guard); }
     void give_up_state() override {
         lineage_.give_up_state();
         post([this] { node_.configuration().reset_backoff(); });
@@ -213,11 +213,11 @@ private:
     CorosyncConfObserver conf_observer_;
     PurgeObserver purge_observer_;
     TransferObserver transfer_observer_;
+    ChangeGuard guard_ = [](const Operation&) { return Status(); };
     DiscardObserver discard_observer_;
     /// Every state transfer so far has kept the changes up to this version. The applier writes it.
     std::atomic<Version> kept_{Version(UINT64_MAX)};
     std::atomic<bool> stopped_{false};
-    std::atomic<bool> withholds_ha_locks_{false};
     std::atomic<std::uint64_t> submitted_{0};
     std::atomic<std::uint64_t> completed_{0};
 
@@ -271,7 +271,7 @@ TreeApplier::Listener Cluster::listener() {
             [this](std::string_view path, NodeId from) {
                 if (purge_observer_) purge_observer_(path, from);
             },
-            [this] { transfer_observer_.before(); },
+            [this](std::optional<Version> split_since) { transfer_observer_.before(split_since); },
             [this] { transfer_observer_.after(); },
             [this](Version kept) {
                 kept_ = std::min(kept_.load(), kept);

@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -25,9 +26,13 @@ using PurgeObserver = std::function<void(std::string_view path, NodeId from)>;
 
 /// Called on the applier's thread around each state transfer, also one that fails. Must not block.
 struct TransferObserver {
-    std::function<void()> before = [] {};
+    /// `split_since`: this node's later changes were made on the losing side of a split-brain.
+    std::function<void(std::optional<Version> split_since)> before = [](std::optional<Version>) {};
     std::function<void()> after = [] {};
 };
+
+/// Asked before each change of this node, on the caller's thread. An error refuses the change.
+using ChangeGuard = std::function<Status(const Operation&)>;
 
 /// Threads: any. Owns "cluster", which has corosync's handles and the groups' state machines, and
 /// waits for nothing else; "applier" and "journal flush" (applier_thread.h).
@@ -48,8 +53,8 @@ public:
     virtual void observe_transfers(TransferObserver observer) = 0;
     /// Lets the group's state replace this node's, whatever its rank and cluster ID.
     virtual void give_up_state() = 0;
-    /// While true, this node can neither take nor renew an HA lock.
-    virtual void withhold_ha_locks(bool withholds) = 0;
+    /// Set once, before start() and before the first submission.
+    virtual void guard_changes(ChangeGuard guard) = 0;
     /// Begins to look for corosync, and goes on until stop().
     virtual void start() = 0;
     /// Leaves the cluster and answers all callers; nothing is called back any more when it returns.

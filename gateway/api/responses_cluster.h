@@ -49,8 +49,10 @@ struct StrayGuest {
     std::uint32_t node = 0;            ///< on which it runs
     std::optional<std::uint32_t> pid;  ///< of a VM
     std::optional<std::string> owner;  ///< the node that has its configuration, if any
+    bool withholds_ha_locks = false;   ///< its node cannot renew them while it runs
+    bool resets_node = false;          ///< and that node's watchdog is armed
 
-    CFSGATE_FIELDS(vmid, type, node, pid, owner);
+    CFSGATE_FIELDS(vmid, type, node, pid, owner, withholds_ha_locks, resets_node);
 };
 
 /// The last period in which this node forced quorum.

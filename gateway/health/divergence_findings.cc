@@ -43,6 +43,12 @@ Finding judge_lost_tree(const responses::Cluster& cluster, const responses::Lost
                                "`; when finished: `cfsgate snapshot delete " + snapshot + "`");
 }
 
+std::string fencing_text(const responses::StrayGuest& guest, const std::string& node) {
+    if (guest.resets_node) return ". Otherwise the watchdog resets " + node + " within a minute";
+    if (!guest.withholds_ha_locks) return "";
+    return ". Until then, " + node + " cannot renew HA locks, so do not start or arm HA there";
+}
+
 Finding judge_stray_guest(const responses::StrayGuest& guest, const std::string& node,
                           const std::string& first_advice) {
     const std::string vmid = std::to_string(guest.vmid);
@@ -56,9 +62,7 @@ Finding judge_stray_guest(const responses::StrayGuest& guest, const std::string&
         first_advice + "Two instances corrupt shared disks. To stop this one, run on " + node +
             ": `" + stop +
             "`. If it is the only one, you can instead put its configuration back on " + node +
-            ". If it is a started HA resource and a state sync took its configuration away, the "
-            "watchdog resets " +
-            node + " within a minute");
+            fencing_text(guest, node));
 }
 
 /// Once this node's state wins, HA starts the guests where that state has them.

@@ -1,39 +1,36 @@
 // SPDX-License-Identifier: Apache-2.0
-// After its title, the file has one line for each guest: VMID TYPE UPTIME-IN-MS WAS-MIGRATING
+// After its title, the file has one line for each guest: VMID TYPE UPTIME-IN-MS
 #include "gateway/membership/displaced_guests.h"
 
-#include <algorithm>
 #include <sstream>
 #include <utility>
 
 #include "store/base/files.h"
 #include "store/files/file_io.h"
-#include "store/pve/guest_config.h"
-#include "store/tree/file_text.h"
+#include "store/pve/ha_config.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
 
 std::string encode_displacements(const Displacements& guests) {
     std::ostringstream out;
-    out << "cfsgate displaced guests 1\n";
+    out << "cfsgate displaced guests 2\n";
     for (const auto& [vmid, guest] : guests)
-        out << vmid << ' ' << to_string(guest.type) << ' ' << guest.at.count() << ' '
-            << guest.was_migrating << '\n';
+        out << vmid << ' ' << to_string(guest.type) << ' ' << guest.at.count() << '\n';
     return out.str();
 }
 
 Result<Displacements> read_displacements(const std::string& path) {
     if (!exists(path)) return Displacements();
     const std::string text = CFSGATE_TRY(store::read_file(path));
+    // That format lists the guests of any state sync, so it proves no split-brain.
+    if (text.starts_with("cfsgate displaced guests 1\n")) return Displacements();
     std::istringstream in(text.substr(text.find('\n') + 1));
     Displacements guests;
     std::uint32_t vmid = 0;
     std::string type;
-    Uptime::rep at = 0;
-    for (bool was_migrating = false; in >> vmid >> type >> at >> was_migrating;)
-        guests[vmid] = {type == "lxc" ? GuestType::Lxc : GuestType::Qemu, Uptime(at),
-                        was_migrating};
+    for (Uptime::rep at = 0; in >> vmid >> type >> at;)
+        guests[vmid] = {type == "lxc" ? GuestType::Lxc : GuestType::Qemu, Uptime(at)};
     if (text == encode_displacements(guests)) return guests;
     return fail(Errno::Corrupt, path + ": corrupt, or written by a newer release");
 }
@@ -47,19 +44,6 @@ std::optional<std::string> owner_of_guest(const store::Store& store, std::uint32
     return configured->node;
 }
 
-Result<bool> is_migrating(const store::Store& store, std::uint32_t vmid, GuestType type,
-                          const std::string& owner) {
-    pve::Guest guest{std::to_string(vmid), std::string(guest_directory(type)), ""};
-    const auto view = CFSGATE_TRY(store.read());
-    guest.configuration = CFSGATE_TRY(store::file_text(*view, guest.path_on(owner))).value_or("");
-    // Writers wait while a state transfer asks this of each guest.
-    if (guest.configuration.find("migrate") == std::string::npos) return false;
-    const pve::GuestConfig config = pve::parse_guest_config(guest);
-    return std::ranges::any_of(config.sections.front().settings, [](const auto& setting) {
-        return setting.key == "lock" && setting.value == "migrate";
-    });
-}
-
 DisplacedGuests::DisplacedGuests(const store::Store& store, std::string node, std::string path,
                                  Logger log)
     : store_(store), node_(std::move(node)), path_(std::move(path)), log_(std::move(log)) {
@@ -71,13 +55,24 @@ DisplacedGuests::DisplacedGuests(const store::Store& store, std::string node, st
     save();
 }
 
-void DisplacedGuests::before_transfer(Uptime now) {
+/// Another node writes this lock only to recover the node's guests, which are then no longer here.
+Result<bool> DisplacedGuests::has_written_agent_lock_after(Version version) const {
+    const auto view = CFSGATE_TRY(store_.read());
+    auto lock = view->resolve(pve::ha_agent_lock(node_));
+    if (!lock && lock.error().code == Errno::NotFound) return false;
+    const InodeNumber number = CFSGATE_TRY(std::move(lock));
+    return CFSGATE_TRY(view->inode(number)).version > version;
+}
+
+void DisplacedGuests::before_transfer(Uptime now, std::optional<Version> split_since) {
+    if (!split_since) return;
+    const auto has_run_ha = has_written_agent_lock_after(*split_since);
+    if (!has_run_ha) log_->warn("cannot read the HA agent lock: {}", has_run_ha.error().detail);
+    if (!has_run_ha || !*has_run_ha) return;
     const MutexLock lock(mutex_);
     for (const auto& [vmid, guest] : store_.guests().list().guests) {
-        if (guest.node != node_ || guest.type == GuestType::OpenVz) continue;
-        // A configuration that cannot be read earns no exemption.
-        at_risk_[vmid] = {guest.type, now,
-                          is_migrating(store_, vmid, guest.type, node_).value_or(false)};
+        if (guest.node == node_ && guest.type != GuestType::OpenVz)
+            at_risk_[vmid] = {guest.type, now};
     }
     save();
 }
@@ -85,7 +80,7 @@ void DisplacedGuests::before_transfer(Uptime now) {
 void DisplacedGuests::after_transfer(Uptime now) {
     const MutexLock lock(mutex_);
     for (const auto& [vmid, guest] : std::exchange(at_risk_, {}))
-        displaced_[vmid] = {guest.type, now, guest.was_migrating};
+        displaced_[vmid] = {guest.type, now};
     drop_local_guests();
     save();
 }

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// Remembers the guests whose configuration a state sync has taken away from this node.
+// Remembers the guests whose configuration this node has lost in a split-brain in which it ran HA.
 //
-// Only such a guest can get its node fenced. Any other stray process, such as the leftover of a failed
-// migration, would stay on pmxcfs too, and is not worth the node's other guests.
+// Only such a guest can get its node fenced. The node must have written its agent lock on the losing
+// side. Any other stray process, such as one whose guest was moved by hand while the node was away,
+// would stay on pmxcfs too, and is not worth the node's other guests.
 //
 // The record is a file in /run, so it outlasts a restart of the daemon and ends with the guests at a
-// reboot. Before a state transfer, it gets all of this node's guests, so a crash loses none of them.
+// reboot. Before such a state transfer, it gets all of this node's guests, so a crash loses none of them.
 // Afterwards, and at the next start, those that are still configured here are dropped.
 #pragma once
 
@@ -25,15 +26,10 @@ namespace cfsgate::gateway::daemon {
 /// The node that has the configuration of this guest.
 std::optional<std::string> owner_of_guest(const store::Store& store, std::uint32_t vmid,
                                           GuestType type);
-/// Whether its configuration on that node has `lock: migrate`. The lock is set before the target
-/// starts, and removed after the source has stopped.
-Result<bool> is_migrating(const store::Store& store, std::uint32_t vmid, GuestType type,
-                          const std::string& owner);
 
 struct Displacement {
     GuestType type = GuestType::Qemu;
     Uptime at = {};  ///< a process that started later is not affected
-    bool was_migrating = false;
 
     friend bool operator==(const Displacement&, const Displacement&) = default;
 };
@@ -47,7 +43,8 @@ public:
     /// Borrows the store. Create it before the first state sync.
     DisplacedGuests(const store::Store& store, std::string node, std::string path, Logger log);
 
-    void before_transfer(Uptime now) CFSGATE_EXCLUDES(mutex_);
+    /// `split_since` is as in replication::TransferObserver.
+    void before_transfer(Uptime now, std::optional<Version> split_since) CFSGATE_EXCLUDES(mutex_);
     /// Call it after a failed transfer too.
     void after_transfer(Uptime now) CFSGATE_EXCLUDES(mutex_);
 
@@ -58,6 +55,7 @@ public:
     bool is_empty() const CFSGATE_EXCLUDES(mutex_);
 
 private:
+    Result<bool> has_written_agent_lock_after(Version version) const;
     void drop_local_guests() CFSGATE_REQUIRES(mutex_);
     void save() CFSGATE_REQUIRES(mutex_);
 

@@ -1,33 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/membership/running_guests.h"
 
-#include <poll.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 
-#include <array>
 #include <cstddef>
 #include <ctime>
+#include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
 
 #include "gateway/net/socket_owner.h"
 #include "store/base/files.h"
-#include "store/base/json.h"
 #include "store/base/numbers.h"
-#include "store/base/unique_fd.h"
 #include "store/files/file_io.h"
 #include "store/pve/text.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
 
-constexpr const char* kQemuRunDirectory = "/var/run/qemu-server/";
+constexpr const char* kQemuRunDirectory = "/run/qemu-server/";
 constexpr std::size_t kProcFileBytesMax = 64UL << 20;
-constexpr std::chrono::seconds kQmpTimeout{1};
+/// watchdog-mux has this directory while it has a client.
+constexpr const char* kWatchdogMarker = "/run/watchdog-mux.active";
 
 std::string read_process_file(std::uint32_t pid, const char* name) {
     return read_small_file("/proc/" + std::to_string(pid) + "/" + name).value_or("");
@@ -53,6 +48,16 @@ std::optional<RootProcess> find_root_process(std::uint32_t pid) {
                        fields[kGuestTime] != "0"};
 }
 
+/// Compares the files, because /run has more than one name.
+bool names_pid_file(const std::string& command_line, const struct stat& file) {
+    const std::string option = std::string("-pidfile") + '\0';
+    const std::size_t found = command_line.find(option);
+    struct stat named{};
+    return found != std::string::npos &&
+           ::stat(command_line.c_str() + found + option.size(), &named) == 0 &&
+           named.st_dev == file.st_dev && named.st_ino == file.st_ino;
+}
+
 /// A PID file can outlive its process, and the PID can be reused.
 Status add_running_vms(std::vector<RunningGuest>& running) {
     if (!exists(kQemuRunDirectory)) return {};
@@ -65,11 +70,10 @@ Status add_running_vms(std::vector<RunningGuest>& running) {
         const auto process = pid ? find_root_process(*pid) : std::nullopt;
         if (!pid || !process) continue;
         const std::string command_line = read_process_file(*pid, "cmdline");
-        const auto has_argument = [&](const std::string& argument) {
-            return command_line.find('\0' + argument + '\0') != std::string::npos;
-        };
-        if (!has_argument(file)) continue;
-        const bool is_incoming = has_argument("-incoming") && !process->has_run_a_guest;
+        if (!names_pid_file(command_line, info)) continue;
+        const bool is_incoming =
+            command_line.find(std::string("\0-incoming\0", 11)) != std::string::npos &&
+            !process->has_run_a_guest;
         running.push_back({*vmid, GuestType::Qemu, *pid, is_incoming, process->started});
     }
     return {};
@@ -91,46 +95,6 @@ Status add_running_containers(std::vector<RunningGuest>& running) {
     return {};
 }
 
-/// One conversation in the QEMU Machine Protocol, which ends at a deadline.
-class QmpSession {
-public:
-    explicit QmpSession(UniqueFd socket) : socket_(std::move(socket)) {}
-
-    /// The command's result; null after an error.
-    nlohmann::json execute(const char* command) {
-        const std::string request = nlohmann::json{{"execute", command}}.dump();
-        if (::send(socket_.get(), request.data(), request.size(), MSG_NOSIGNAL) !=
-            std::ssize(request))
-            return {};
-        // The greeting and events can precede it.
-        while (const auto line = read_line()) {
-            const auto message = nlohmann::json::parse(*line, nullptr, false);
-            if (message.contains("return")) return message.at("return");
-        }
-        return {};
-    }
-
-private:
-    std::optional<std::string> read_line() {
-        while (received_.find('\n') == std::string::npos) {
-            const auto left = static_cast<int>((deadline_ - current_uptime()).count());
-            pollfd readable{socket_.get(), POLLIN, 0};
-            if (left <= 0 || ::poll(&readable, 1, left) != 1) return {};
-            std::array<char, 4096> buffer{};
-            const ssize_t count = ::recv(socket_.get(), buffer.data(), buffer.size(), 0);
-            if (count <= 0) return {};
-            received_.append(buffer.data(), static_cast<std::size_t>(count));
-        }
-        std::string line = received_.substr(0, received_.find('\n'));
-        received_.erase(0, line.size() + 1);
-        return line;
-    }
-
-    UniqueFd socket_;
-    Uptime deadline_ = current_uptime() + kQmpTimeout;
-    std::string received_;
-};
-
 }  // namespace
 
 Uptime current_uptime() {
@@ -147,20 +111,6 @@ Result<std::vector<RunningGuest>> list_running_guests() {
     return running;
 }
 
-std::optional<bool> query_is_halted(const RunningGuest& vm) {
-    sockaddr_un address{AF_UNIX, {}};
-    const std::string path = kQemuRunDirectory + std::to_string(vm.vmid) + ".qmp";
-    path.copy(address.sun_path, sizeof(address.sun_path) - 1);
-    UniqueFd socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-    if (!socket.valid() || ::connect(socket.get(), reinterpret_cast<const sockaddr*>(&address),
-                                     sizeof(address)) != 0) {
-        return {};
-    }
-    QmpSession session(std::move(socket));
-    if (session.execute("qmp_capabilities").is_null()) return {};
-    const nlohmann::json status = session.execute("query-status");
-    if (!status.contains("running")) return {};
-    return status.at("running") == false;
-}
+bool is_watchdog_armed() { return exists(kWatchdogMarker); }
 
 }  // namespace cfsgate::gateway::daemon

@@ -7,7 +7,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <optional>
 #include <vector>
 
 #include "store/base/result.h"
@@ -29,8 +28,8 @@ struct RunningGuest {
 
 Result<std::vector<RunningGuest>> list_running_guests();
 
-/// Asks QEMU whether the VM's CPUs are stopped. None if it does not respond within a second, as while
-/// it serves another client.
-std::optional<bool> query_is_halted(const RunningGuest& vm);
+/// Whether an HA service of this host uses the watchdog, which then resets the host if that service
+/// loses its lock.
+bool is_watchdog_armed();
 
 }  // namespace cfsgate::gateway::daemon

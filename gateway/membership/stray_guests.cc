@@ -1,24 +1,48 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/membership/stray_guests.h"
 
+#include <algorithm>
 #include <optional>
 #include <sstream>
 #include <utility>
+#include <variant>
 
+#include "replication/lineage/configuration_change.h"
 #include "store/files/layout.h"
+#include "store/pve/guest_config.h"
 #include "store/pve/ha_config.h"
 #include "store/tree/file_text.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
 
-/// One line for each guest: its VMID, type, PID and owner.
+/// One line for each guest: its VMID, type, PID and owner. Then, for each guest that costs the node its
+/// HA locks, "fenced", the VMID and whether the watchdog is armed. Older releases stop at such a line.
 constexpr const char* kStrayGuestsKey = "cfsgate.stray-guests";
+constexpr const char* kFencedGuestWord = "fenced";
 constexpr const char* kNoGuestOwner = "/";
 constexpr std::size_t kStrayBytesMax = replication::kValueBytesMax - 1024;
 constexpr std::chrono::seconds kStrayPause{1};
 /// While no configuration changes and no guest is suspected.
 constexpr std::chrono::seconds kStrayIdle{10};
+
+/// Whether its configuration on that node has `lock: migrate`. The lock is set before the target
+/// starts, and removed after the source has stopped.
+Result<bool> is_migrating(const store::Store& store, std::uint32_t vmid, GuestType type,
+                          const std::string& owner) {
+    pve::Guest guest{std::to_string(vmid), std::string(guest_directory(type)), ""};
+    const auto view = CFSGATE_TRY(store.read());
+    guest.configuration = CFSGATE_TRY(store::file_text(*view, guest.path_on(owner))).value_or("");
+    const pve::GuestConfig config = pve::parse_guest_config(guest);
+    return std::ranges::any_of(config.sections.front().settings, [](const auto& setting) {
+        return setting.key == "lock" && setting.value == "migrate";
+    });
+}
+
+bool creates_directory(const Operation& operation, const std::string& path) {
+    const auto* const make = std::get_if<MakeDirectory>(&operation);
+    return make != nullptr && make->path == path;
+}
 
 Result<bool> is_started_ha_resource(const store::Store& store, std::uint32_t vmid) {
     const auto view = CFSGATE_TRY(store.read());
@@ -36,6 +60,11 @@ std::string encode_stray_guests(const std::vector<responses::StrayGuest>& guests
                 std::to_string(guest.pid.value_or(0)) + " " + guest.owner.value_or(kNoGuestOwner) +
                 "\n";
     }
+    for (const responses::StrayGuest& guest : guests) {
+        if (!guest.withholds_ha_locks || text.size() > kStrayBytesMax) continue;
+        text += std::string(kFencedGuestWord) + " " + std::to_string(guest.vmid) +
+                (guest.resets_node ? " 1\n" : " 0\n");
+    }
     return text;
 }
 
@@ -49,6 +78,15 @@ std::vector<responses::StrayGuest> decode_stray_guests(const std::string& text) 
         guests.push_back(guest);
         if (pid != 0) guests.back().pid = pid;
         if (owner != kNoGuestOwner) guests.back().owner = owner;
+    }
+    lines.clear();
+    std::string word;
+    std::uint32_t vmid = 0;
+    for (bool is_armed = false; lines >> word >> vmid >> is_armed && word == kFencedGuestWord;) {
+        const auto fenced = std::ranges::find(guests, vmid, &responses::StrayGuest::vmid);
+        if (fenced == guests.end()) continue;
+        fenced->withholds_ha_locks = true;
+        fenced->resets_node = is_armed;
     }
     return guests;
 }
@@ -89,15 +127,25 @@ StrayGuests::StrayGuests(const store::Store& store, const std::string& state_dir
                          Logger log)
     : store_(store),
       node_(node),
-      cluster_(cluster),
       values_(values),
       log_(std::move(log)),
       displaced_(std::make_shared<DisplacedGuests>(store, node, run_directory + "/displaced-guests",
                                                    log_)),
+      withholds_locks_(std::make_shared<std::atomic<bool>>(false)),
       finder_(store, node) {
-    cluster_.observe_transfers(
-        {.before = [record = displaced_] { record->before_transfer(current_uptime()); },
+    cluster.observe_transfers(
+        {.before =
+             [record = displaced_](std::optional<Version> split_since) {
+                 record->before_transfer(current_uptime(), split_since);
+             },
          .after = [record = displaced_] { record->after_transfer(current_uptime()); }});
+    cluster.guard_changes([withholds = withholds_locks_,
+                           own = pve::ha_agent_lock(node)](const Operation& operation) -> Status {
+        if (!*withholds || !replication::writes_ha_lock(operation) ||
+            creates_directory(operation, own))
+            return {};
+        return fail(Errno::NoAccess, "an HA guest may be running twice");
+    });
     // One renewal after a restart would postpone the fencing by a minute.
     if (!displaced_->is_empty()) {
         if (const auto guarded = guard_locks(); !guarded)
@@ -114,46 +162,41 @@ StrayGuests::StrayGuests(const store::Store& store, const std::string& state_dir
     });
 }
 
-Result<bool> StrayGuests::must_be_fenced(const RunningGuest& guest,
-                                         const Displacement& displacement) {
+Result<bool> StrayGuests::must_be_fenced(const RunningGuest& guest) const {
     const auto owner = owner_of_guest(store_, guest.vmid, guest.type);
     if (!owner || owner == node_ ||
         CFSGATE_TRY(is_migrating(store_, guest.vmid, guest.type, *owner)))
         return false;
-    if (!CFSGATE_TRY(is_started_ha_resource(store_, guest.vmid))) return false;
-    if (!displacement.was_migrating || guest.type != GuestType::Qemu) return true;
-    // Either end of an interrupted migration can stay halted indefinitely.
-    bool& is_halted = is_halted_[guest.vmid];
-    is_halted = query_is_halted(guest).value_or(is_halted);
-    return !is_halted;
+    return is_started_ha_resource(store_, guest.vmid);
 }
 
 Result<std::vector<RunningGuest>> StrayGuests::guard_locks() {
     const Uptime listed_at = current_uptime();
     auto running = CFSGATE_TRY(list_running_guests());
     const Displacements displaced = displaced_->still_running(running, listed_at);
-    std::erase_if(is_halted_, [&](const auto& vm) { return !displaced.contains(vm.first); });
-    bool withholds = false;
+    std::set<std::uint32_t> to_fence;
     for (const RunningGuest& guest : running) {
         const auto found = displaced.find(guest.vmid);
         if (found == displaced.end() || found->second.type != guest.type) continue;
         finder_.settle(guest.vmid);
-        if (!withholds) withholds = CFSGATE_TRY(must_be_fenced(guest, found->second));
+        if (CFSGATE_TRY(must_be_fenced(guest))) to_fence.insert(guest.vmid);
     }
-    if (std::exchange(withholds_lock_, withholds) != withholds) {
-        cluster_.withhold_ha_locks(withholds);
-        if (withholds) {
-            log_->error(
-                "withholding the HA locks: an HA guest may be running twice; stop it, "
-                "or the watchdog resets this node");
-        }
+    to_fence_ = std::move(to_fence);
+    if (!withholds_locks_->exchange(!to_fence_.empty()) && !to_fence_.empty()) {
+        log_->error(
+            "withholding the HA locks: an HA guest may be running twice; stop it, "
+            "or the watchdog resets this node");
     }
     return running;
 }
 
 Status StrayGuests::scan() {
     const auto running = CFSGATE_TRY(guard_locks());
-    const auto found = CFSGATE_TRY(finder_.find(running, std::chrono::steady_clock::now()));
+    auto found = CFSGATE_TRY(finder_.find(running, std::chrono::steady_clock::now()));
+    for (responses::StrayGuest& guest : found) {
+        guest.withholds_ha_locks = to_fence_.contains(guest.vmid);
+        guest.resets_node = guest.withholds_ha_locks && is_watchdog_armed();
+    }
     {
         const MutexLock lock(mutex_);
         found_ = found;

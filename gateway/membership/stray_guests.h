@@ -3,6 +3,7 @@
 // as after a state sync. Their owner can start them a second time.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <map>
@@ -53,12 +54,13 @@ private:
 ///
 /// HA relies on a node being fenced before its guests start elsewhere. After a split-brain, the winning
 /// state can still hold the loser's old agent lock, so both instances would run indefinitely. A node
-/// is therefore denied its HA locks while it runs an HA guest that a state sync has displaced, also if it
-/// was only behind. As the manager, it would write its outdated placement back, which puts the services
-/// into the error state.
+/// therefore cannot renew its HA locks while it runs an HA guest of DisplacedGuests. Nor can it become
+/// the manager, which would write its outdated placement back and put the services into the error state.
+/// It can always create its agent lock: HA arms the watchdog only then, and the other nodes take a free
+/// lock as proof that the node is fenced.
 class StrayGuests {
 public:
-    /// Borrows the store, the cluster and the values. Create it before the cluster is started.
+    /// Borrows the store and the values. Create it before the cluster is started.
     StrayGuests(const store::Store& store, const std::string& state_directory,
                 const std::string& run_directory, const std::string& node,
                 replication::ClusterSequencer& cluster, replication::Values& values, Logger log);
@@ -73,21 +75,20 @@ private:
     Status scan() CFSGATE_EXCLUDES(mutex_);
     /// Decides about the HA locks, and returns the running guests.
     Result<std::vector<RunningGuest>> guard_locks();
-    Result<bool> must_be_fenced(const RunningGuest& guest, const Displacement& displacement);
+    Result<bool> must_be_fenced(const RunningGuest& guest) const;
 
     const store::Store& store_;
     const std::string node_;
-    replication::ClusterSequencer& cluster_;
     replication::Values& values_;
     const Logger log_;
-    /// Shared with the sequencer, which still syncs after this object is gone.
+    // Shared with the sequencer, which still runs after this object is gone.
     const std::shared_ptr<DisplacedGuests> displaced_;
+    const std::shared_ptr<std::atomic<bool>> withholds_locks_;
     mutable Mutex mutex_;
     std::vector<responses::StrayGuest> found_ CFSGATE_GUARDED_BY(mutex_);
     // Of the worker.
     StrayGuestFinder finder_;
-    std::map<std::uint32_t, bool> is_halted_;  ///< the last response of each displaced VM
-    bool withholds_lock_ = false;
+    std::set<std::uint32_t> to_fence_;  ///< the guests for which the locks are withheld
     bool has_failed_ = false;
     DirectoryWorker worker_;  ///< last: its thread uses the other members
 };

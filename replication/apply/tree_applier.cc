@@ -234,7 +234,7 @@ Result<Committed> TreeApplier::commit(Commit effect) {
     takeover.from = describe(effect.leader);
     takeover.common = effect.common;
     if (listener_.before_discard && effect.kept) listener_.before_discard(*effect.kept);
-    if (listener_.before_transfer) listener_.before_transfer();
+    if (listener_.before_transfer) listener_.before_transfer(effect.split_since);
     auto taken = store_.take_over(takeover);
     if (listener_.after_transfer) listener_.after_transfer();
     const store::TakeoverReport report = CFSGATE_TRY(std::move(taken));

@@ -55,7 +55,7 @@ public:
         /// Another node has asked all of them to purge a path (purge_message.h), which is as it came.
         std::function<void(std::string_view path, NodeId from)> purge_ordered = {};
         /// Around a state transfer, whether or not it succeeds. The first still sees the previous tree.
-        std::function<void()> before_transfer = {};
+        std::function<void(std::optional<Version> split_since)> before_transfer = {};
         std::function<void()> after_transfer = {};
         DiscardObserver before_discard = {};
     };

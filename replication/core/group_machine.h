@@ -193,6 +193,7 @@ struct Commit {
     Version common = {};                   ///< as in store::Takeover; set by the lineage
     /// If the leader's tree may lack own changes, the last version before them; set by the lineage.
     std::optional<Version> kept = {};
+    std::optional<Version> split_since = {};  ///< split_brain_since(); set by the lineage
 };
 /// Members' states in the values group, own one included.
 struct MergeStates {

@@ -87,6 +87,21 @@ std::uint64_t digest_at(const Lineage& lineage, Version version) {
     return version != Version() && next->start >= version ? next->digest : 0;
 }
 
+/// An epoch with a majority's label can end before any other node has recorded it, so it counts only
+/// once it is established. The others never are.
+bool has_run_by_itself(const Epoch& epoch) {
+    return epoch.is_established || (epoch.basis != Basis::None && epoch.basis != Basis::Majority);
+}
+
+/// Whether the lineage shows that the state has none of this epoch's changes.
+bool excludes(const Lineage& lineage, const Epoch& epoch) {
+    if (lineage.epochs.empty() || epoch.start < lineage.unrecorded) return false;
+    return lineage.epochs.back().end <= epoch.start ||
+           std::ranges::any_of(lineage.epochs, [&](const Epoch& other) {
+               return other.start <= epoch.start && epoch.start < other.end;
+           });
+}
+
 }  // namespace
 
 Basis take_basis(ByteReader& in) {
@@ -180,6 +195,16 @@ bool has_own_saves(const Lineage& one, const Lineage& other) {
     if (common >= one.last_change()) return false;
     return one.digest == 0 || (one.digest != other.digest && one.digest != digest_at(one, common) &&
                                one.digest != digest_at(other, common));
+}
+
+std::optional<Version> split_brain_since(const Lineage& loser, const Lineage& winner) {
+    std::optional<Version> since;
+    for (const Epoch& epoch : loser.epochs | std::views::reverse) {
+        if (std::ranges::count(winner.epochs, epoch.id, &Epoch::id) > 0) break;
+        if (epoch.start < epoch.end && has_run_by_itself(epoch) && excludes(winner, epoch))
+            since = epoch.start;
+    }
+    return since;
 }
 
 bool has_changed_between(const Lineage& lineage, Version one, Version other) {

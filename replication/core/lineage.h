@@ -14,6 +14,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "store/base/bytes.h"
@@ -90,6 +91,10 @@ bool contains(const Lineage& one, const Lineage& other, Version version);
 /// Whether `one` has configuration changes that `other` lacks, and that have a net effect. Missing
 /// evidence counts as a change.
 bool has_own_saves(const Lineage& one, const Lineage& other);
+/// The version after which `loser` has accepted changes in an epoch that `winner` never had. None if
+/// it was only away, even with a last change in flight, and none without proof: a lineage forgets
+/// epochs, and older members record none.
+std::optional<Version> split_brain_since(const Lineage& loser, const Lineage& winner);
 /// Whether the configuration may have changed after the lower and up to the higher version.
 bool has_changed_between(const Lineage& lineage, Version one, Version other);
 /// The epoch since which the state has been changed only in local mode or under forced quorum, and

@@ -285,6 +285,8 @@ Result<bool> LineageKeeper::before_takeover(Commit& commit) {
                          (begin.start.is_mixed && finding.paths.empty()) ||
                          finding.kept >= CFSGATE_TRY(store_.read())->head().version;
     if (!has_all) commit.kept = finding.kept;
+    if (begin.start.inherited)
+        commit.split_since = split_brain_since(record_.lineage, *begin.start.inherited);
     if (!finding.paths.empty()) {
         const Fork fork{id, options_.clock(), commit.leader.node, std::move(finding.paths)};
         pending_fork_ = fork;

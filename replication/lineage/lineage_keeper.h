@@ -64,8 +64,8 @@ public:
     /// After begin() or after_takeover().
     EpochBegun begun() const;
     /// Keeps the displaced changes, and prepares the lineage for a crash during the takeover. False:
-    /// the winning state belongs to another cluster, and the takeover must not happen. Sets `common`
-    /// and `kept`.
+    /// the winning state belongs to another cluster, and the takeover must not happen. Sets `common`,
+    /// `kept` and `split_since`.
     Result<bool> before_takeover(Commit& commit);
     DueWrite after_takeover();
 

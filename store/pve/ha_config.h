@@ -16,6 +16,12 @@ namespace cfsgate::pve {
 
 inline constexpr const char* kHaResourcesFile = "ha/resources.cfg";
 inline constexpr const char* kHaManagerFile = "ha/manager_status";
+inline constexpr const char* kHaManagerLock = "priv/lock/ha_manager_lock";
+
+/// The lock that a node's local resource manager holds while its watchdog is armed.
+inline std::string ha_agent_lock(const std::string& node) {
+    return "priv/lock/ha_agent_" + node + "_lock";
+}
 
 /// The HA resource ID of a guest, such as "vm:100". Empty if it has none or its state is `ignored`.
 std::string ha_resource_of(std::string_view vmid, std::string_view resources);

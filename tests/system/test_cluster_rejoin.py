@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a state sync does to the writers and the guests of the node that receives it."""
+"""What a state sync does to the writers of the node that receives it."""
 import errno
 import os
-import sys
-import time
 
 import pytest
 
@@ -13,30 +11,11 @@ import nfs_rpc
 from harness.clusters import connect_over_nfs
 from harness.forks import (await_forks, await_group, cfsgate, cluster_status, content,
                            force_quorum, hand_over, reinstall, restart_daemon, save)
-from harness.stand_ins import start_container
 
 pytestmark = [pytest.mark.ci, pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster"),
               pytest.mark.seconds(300)]
 
 GUEST = "nodes/{}/qemu-server/{}.conf".format
-LOCK = "priv/lock/ha_agent_n3_lock"
-# It is halted while the file VMID.halted exists.
-FAKE_QEMU = """
-import json, os, socket, sys
-base = sys.argv[2].removesuffix(".pid")
-os.makedirs(os.path.dirname(base), exist_ok=True)
-server = socket.create_server(base + ".qmp", family=socket.AF_UNIX)
-with open(sys.argv[2], "w") as file:
-    os.setuid(int(sys.argv[3]))
-    print(os.getpid(), file=file)
-while True:
-    with server.accept()[0] as peer:
-        peer.send(b'{"QMP": {}}\\r\\n{"event": "STOP"}\\r\\n')
-        while request := peer.recv(4096):
-            status = {"running": not os.path.exists(base + ".halted")}
-            result = status if b"query-status" in request else {}
-            peer.send(json.dumps({"return": result}).encode() + b"\\r\\n")
-"""
 
 
 @pytest.fixture(scope="module")
@@ -45,8 +24,6 @@ def running():
         ring.start_daemons()
         await_group(*ring.nodes, ack_limit="none")
         cfs.wait_for(lambda: content(ring[1], "cluster-id"), "the cluster ID", 30, every=0.1)
-        for directory in (LOCK, "nodes/n1/qemu-server", "nodes/n1/lxc"):
-            os.makedirs(f"{ring[3].tree}/{directory}")
         yield ring
 
 
@@ -193,77 +170,6 @@ def test_a_write_does_not_reach_the_file_that_has_its_inode_number_after_a_split
     assert os.listdir(f"{n3.tree}/sdn") == ["fw"] and os.listdir(opened[1]) == ["cluster.fw"]
     for descriptor in opened:
         os.close(descriptor)
-
-
-# --- Guests ---
-
-def start_vm(node, vmid, uid=0):
-    pid_file = f"/run/qemu-server/{vmid}.pid"
-    vm = node.spawn(sys.executable, "-c", FAKE_QEMU, "-pidfile", "/var" + pid_file, str(uid))
-    cfs.wait_for(lambda: node.exec("test", "-s", pid_file).returncode == 0, "it runs", 30, 0.05)
-    return vm
-
-
-def move(node, vmid, source, target, directory="qemu-server"):
-    os.rename(*(f"{node.tree}/nodes/{name}/{directory}/{vmid}.conf" for name in (source, target)))
-
-
-def keeps_lock(node):
-    try:
-        os.utime(f"{node.tree}/{LOCK}", (0, time.time()))
-    except PermissionError:
-        return False
-    return True
-
-
-def await_strays(node, vmids):
-    cfs.wait_for(lambda: {guest["vmid"] for guest in cluster_status(node)["stray_guests"]} == vmids,
-                 f"the guests {vmids} are reported", 30, 0.2)
-
-
-def test_a_node_is_fenced_only_for_a_guest_of_root_that_ran_when_a_sync_displaced_it(ring):
-    n1, n2, n3 = ring.nodes
-    leftover, halted, late, forged_vm, forged_container, container = range(100, 106)
-    vms = (leftover, halted, late, forged_vm)
-    save(n3, "ha/resources.cfg", "".join(f"vm: {vmid}\n\n" for vmid in vms)
-         + f"ct: {forged_container}\n\nct: {container}\n\tstate ignored\n")
-    for vmid in vms:
-        save(n3, GUEST("n3", vmid), "lock: migrate\n" if vmid == halted else "cores: 1\n")
-    for vmid in (forged_container, container):
-        save(n3, f"nodes/n3/lxc/{vmid}.conf", "cores: 1\n")
-    processes = [start_vm(n3, leftover), start_vm(n3, halted), start_vm(n3, forged_vm, 65534),
-                 start_container(n3, forged_container, 65534), start_container(n3, container)]
-    cfs.write(f"{n3.root}/run/qemu-server/{halted}.halted", b"")
-    move(n3, leftover, "n3", "n1")
-
-    n3.stop_daemon()
-    await_group(n1, n2)
-    for vmid in vms[1:]:
-        move(n1, vmid, "n3", "n1")
-    for vmid in (forged_container, container):
-        move(n1, vmid, "n3", "n1", "lxc")
-    save(n1, GUEST("n1", halted), "cores: 1\n")
-    n3.start_daemon()
-    await_group(*ring.nodes)
-    processes.append(start_vm(n3, late))
-    await_strays(n3, {leftover, halted, late, container})
-    assert keeps_lock(n3) and "withholding" not in n3.log("daemon", 1 << 20)
-
-    os.unlink(f"{n3.root}/run/qemu-server/{halted}.halted")
-    cfs.wait_for(lambda: not keeps_lock(n3), "the resumed guest counts", 30, 0.2)
-    for restart in (hand_over, restart_daemon):
-        restart(n3)
-        await_group(*ring.nodes)
-        assert not keeps_lock(n3)
-    move(n1, halted, "n1", "n3")
-    cfs.wait_for(lambda: keeps_lock(n3), "its configuration has returned", 30, 0.2)
-
-    save(n1, "ha/resources.cfg", f"ct: {container}\n")
-    cfs.wait_for(lambda: not keeps_lock(n3), "the started container counts", 30, 0.2)
-    for process in processes:
-        process.end()
-    await_strays(n3, set())
-    assert keeps_lock(n3)
 
 
 # --- New installations ---

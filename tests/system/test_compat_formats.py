@@ -284,7 +284,7 @@ def test_the_end_of_a_mailed_problem_is_mailed(node, unpack, copy):
 @since_0_4
 @pytest.mark.long
 @pytest.mark.needs(cluster.why_not)
-def test_a_displaced_guest_still_costs_its_node_the_ha_locks(unpack):
+def test_a_guest_that_was_displaced_without_a_split_brain_is_only_reported(unpack):
     with cluster.Cluster(3, agents=False) as ring:
         third = ring[3]
         unpack("displaced-guests/store", third.disk())
@@ -294,9 +294,9 @@ def test_a_displaced_guest_still_costs_its_node_the_ha_locks(unpack):
         for node in ring.nodes:
             node.start_daemon(*KEEP_HISTORY)
         forks.await_group(*ring.nodes)
-        os.makedirs(f"{third.tree}/priv/lock", exist_ok=True)
-        with pytest.raises(PermissionError):
-            os.mkdir(f"{third.tree}/priv/lock/ha_agent_n3_lock")
+        cfs.wait_for(lambda: forks.cluster_status(third)["stray_guests"], "the report", 30, 0.2)
+        os.makedirs(f"{third.tree}/priv/lock/ha_manager_lock")
+        assert "cannot read the displaced guests" not in third.log("daemon", 1 << 20)
 
 
 def test_nfs_handles_from_before_a_rollback_are_stale(make_daemon, unpack, tmp_path):

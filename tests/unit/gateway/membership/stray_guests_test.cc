@@ -81,21 +81,27 @@ TEST_F(StrayGuestFinderTest, AGuestThatMigratedHereEarlierIsReportedWithoutThatD
 
 class DisplacedGuestsTest : public StrayGuestFinderTest {
 protected:
+    DisplacedGuestsTest() {
+        for (const char* path : {"priv", "priv/lock", kLock})
+            test::apply_alone(*store, MakeDirectory{path});
+    }
     void restart() {
         record = std::make_unique<DisplacedGuests>(*store, "n1", file, null_logger());
     }
     bool is_displaced() { return record->still_running({guest}, Uptime(9000)).contains(100); }
-    void begin_transfer() {
+    void begin_transfer(std::optional<Version> split_since = Version(1)) {
         configure("n1", "cores: 1\n");
         restart();
-        record->before_transfer(Uptime(5000));
+        record->before_transfer(Uptime(5000), split_since);
     }
-    void displace() {
-        begin_transfer();
+    void displace(std::optional<Version> split_since = Version(1)) {
+        begin_transfer(split_since);
         EXPECT_FALSE(is_displaced());
         configure("n2", "cores: 1\n");
         record->after_transfer(Uptime(5000));
     }
+
+    static constexpr const char* kLock = "priv/lock/ha_agent_n1_lock";
 
     std::string file = directory.path() + "/displaced-guests";
     std::unique_ptr<DisplacedGuests> record;
@@ -129,18 +135,35 @@ TEST_F(DisplacedGuestsTest, TheVerdictEndsWithTheProcessOrWhenTheConfigurationRe
     EXPECT_TRUE(record->is_empty());
 }
 
-TEST_F(DisplacedGuestsTest, Format1IsReadAndNoOtherTextFencesANode) {
+TEST_F(DisplacedGuestsTest, OnlyANodeThatWroteItsAgentLockInASplitBrainIsAffected) {
+    const Version after_lock = test::take(store->read())->head().version;
+    displace(std::nullopt);
+    EXPECT_FALSE(is_displaced());
+    displace(after_lock);
+    EXPECT_FALSE(is_displaced());
+    test::apply_alone(*store, Delete{kLock});
+    displace();
+    EXPECT_FALSE(is_displaced());
+    test::apply_alone(*store, MakeDirectory{kLock});
+    displace(after_lock);
+    EXPECT_TRUE(is_displaced());
+}
+
+TEST_F(DisplacedGuestsTest, Format2IsReadAndNoOtherTextFencesANode) {
     const std::string text =
-        test::take(read_small_file(test::data_path("formats/displaced-guests-1/displaced-guests")));
+        test::take(read_small_file(test::data_path("formats/displaced-guests-2/displaced-guests")));
     const auto read = [&](const std::string& content) {
         test::take(write_file_atomically(file, content, 0600, Flush::No));
         restart();
         return record->still_running({guest, {200, GuestType::Lxc}}, Uptime(9000));
     };
-    const Displacements expected{{100, {GuestType::Qemu, Uptime(5000), true}},
-                                 {200, {GuestType::Lxc, Uptime(7000), false}}};
+    const Displacements expected{{100, {GuestType::Qemu, Uptime(5000)}},
+                                 {200, {GuestType::Lxc, Uptime(7000)}}};
     EXPECT_EQ(read(text), expected);
-    for (const std::string& other : {std::string(), "x" + text, text + "3", text.substr(0, 38)})
+    const std::string format_1 =
+        test::take(read_small_file(test::data_path("formats/displaced-guests-1/displaced-guests")));
+    for (const std::string& other :
+         {format_1, std::string(), "x" + text, text + "3", text.substr(0, 38)})
         EXPECT_TRUE(read(other).empty()) << other;
 }
 

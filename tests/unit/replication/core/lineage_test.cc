@@ -44,6 +44,58 @@ TEST(Lineage, AnEpochRecordsItsFirstAuthorAndItsLastConfigurationChange) {
     EXPECT_EQ(state.lineage.last_change(), Version(13));
 }
 
+std::optional<Version> split_of(const TracedState& loser, const TracedState& winner) {
+    return split_brain_since(loser.lineage, winner.lineage);
+}
+
+TEST(Lineage, ASplitBrainBeginsWithTheFirstEpochThatRanWithoutTheWinner) {
+    for (const Basis basis : {Basis::Local, Basis::Forced, Basis::Quorum, Basis::Majority}) {
+        TracedState loser;
+        loser.save();
+        TracedState winner = loser;
+        loser.begin(2, basis);
+        EXPECT_FALSE(split_of(loser, winner)) << "that epoch has no change";
+        loser.heartbeat();
+        if (basis == Basis::Majority) {
+            EXPECT_FALSE(split_of(loser, winner));
+            loser.lineage.epochs.back().is_established = true;
+        }
+        loser.begin(3, basis);
+        loser.heartbeat();
+        EXPECT_EQ(split_of(loser, winner), Version(11)) << "the winner was off";
+        winner.begin(4);
+        winner.save(2);
+        for (std::uint64_t id = 5; id < 25; ++id) {
+            EXPECT_EQ(split_of(loser, winner), Version(11));
+            winner.begin(id);
+            winner.heartbeat(2);
+        }
+    }
+}
+
+TEST(Lineage, ANodeWithAChangeInFlightWasOnlyAwayEvenIfTheWinnerHasForgottenItsEpoch) {
+    TracedState away;
+    away.save();
+    away.begin(2);
+    away.heartbeat(2);
+    TracedState winner = away;
+    away.heartbeat(1);
+    away.begin(3, Basis::None);
+    for (std::uint64_t id = 4; id < 24; ++id) {
+        winner.begin(id);
+        winner.save(2);
+        EXPECT_FALSE(split_of(away, winner));
+    }
+    EXPECT_EQ(away.common_with(winner), 11U) << "the epoch 2 is forgotten";
+}
+
+TEST(Lineage, AnUnrecordedHistoryProvesNoSplitBrain) {
+    TracedState loser;
+    loser.heartbeat();
+    EXPECT_FALSE(split_brain_since(loser.lineage, lineage_of_unknown_state(2, Version(50))));
+    EXPECT_FALSE(split_brain_since(loser.lineage, Lineage()));
+}
+
 TEST(Lineage, TheCommonVersionIsTheEarlierEndOfTheLastSharedEpoch) {
     TracedState behind;
     behind.save();
