@@ -228,6 +228,7 @@ add_library(cfsgate_commands STATIC
   commands/nfs_clients.cc
   commands/notify.cc
   commands/recover.cc
+  commands/recover_ha_locks.cc
   commands/recover_host_files.cc
   commands/repair.cc
   commands/restore.cc

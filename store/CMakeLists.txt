@@ -172,6 +172,7 @@ add_library(cfsgate_store STATIC
   recovery/unpack_survey.cc
   rescue/backup.cc
   rescue/checker.cc
+  rescue/ha_locks.cc
   rescue/mending.cc
   rescue/recover.cc
   rescue/repair.cc

@@ -6,9 +6,11 @@
 #include <algorithm>
 #include <cstdio>
 #include <ctime>
+#include <optional>
 
 #include "clients/commands/backup_file.h"
 #include "clients/commands/command_table.h"
+#include "clients/commands/recover_ha_locks.h"
 #include "clients/commands/recover_host_files.h"
 #include "clients/host/host_names.h"
 #include "clients/instance/offline_store.h"
@@ -37,6 +39,7 @@ constexpr Option kAuthoritative{
 struct RecoveryFacts {
     bool has_host_files = false;
     bool has_this_node = false;
+    std::optional<std::string> ha_note = {};
 };
 
 /// Notes for the administrator; one a line.
@@ -69,6 +72,7 @@ std::vector<std::string> advice(const Arguments& arguments, const store::BackupH
         lines.emplace_back(
             "before you start the daemon, power off each node that runs a guest which this state "
             "has on another node; that guest would otherwise run twice");
+        if (facts.ha_note) lines.push_back(*facts.ha_note);
     } else if (!done.cluster.empty()) {
         lines.push_back(
             "the backup is from cluster " + done.cluster +
@@ -156,9 +160,8 @@ Result<int> recover_store(const Arguments& arguments) {
     const std::string& file = arguments.operands[0];
     auto backup = CFSGATE_TRY(open_backup(arguments, file));
     const store::BackupHeader header = backup.header;
-    const RecoveryFacts facts{
-        .has_host_files = !backup.host_files.empty(),
-        .has_this_node = backup.tree.resolve("nodes/" + host_name()).has_value()};
+    RecoveryFacts facts{.has_host_files = !backup.host_files.empty(),
+                        .has_this_node = backup.tree.resolve("nodes/" + host_name()).has_value()};
     if (arguments.has(kAuthoritative) && store::cluster_of(backup.tree).empty()) {
         return report(
             {kFailed, file + " is not from a cluster, so --authoritative does not apply"});
@@ -173,7 +176,10 @@ Result<int> recover_store(const Arguments& arguments) {
     options.directory = arguments.state;
     options.node_name = arguments.text(kNewNodeName);
     options.time = static_cast<std::uint32_t>(std::time(nullptr));
-    if (arguments.has(kAuthoritative)) options.files.emplace_back(store::kAuthoritativeMarker, "");
+    if (arguments.has(kAuthoritative)) {
+        options.files.emplace_back(store::kAuthoritativeMarker, "");
+        facts.ha_note = keep_ha_locks(arguments, *access.lock, backup.tree);
+    }
     // Before anything moves: what is refused changes nothing.
     CFSGATE_TRY(store::can_recover(options, backup));
     CFSGATE_TRY(make_room(arguments, options));
