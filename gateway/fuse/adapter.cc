@@ -291,8 +291,12 @@ void MountAdapter::changed(const std::vector<store::Change>& changes) {
     held.changed(changes);
     for (const store::Change& change : changes) {
         if (change.kind == store::Change::Kind::Created) continue;
-        for (const KernelNode node : nodes.of(to_file_id(change.inode)))
-            cache.changed(node, change);
+        const FileId id = to_file_id(change.inode);
+        const bool is_rename = change.kind == store::Change::Kind::Moved;
+        for (const KernelNode node : nodes.of(id)) {
+            const auto now = is_rename ? files.attributes(id) : fail(Errno::NotFound);
+            cache.changed(node, change, now ? std::optional(*now) : std::nullopt);
+        }
     }
 }
 

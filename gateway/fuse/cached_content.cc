@@ -41,6 +41,13 @@ void CachedContent::Copy::count_open(const OpenFile& file, bool is_cached) {
     if (is_cached) ++cached_readers;
 }
 
+/// Each change of the size has dropped the attributes, unless the kernel has made it. The kernel also
+/// drops the ctime itself when it renames a file.
+bool CachedContent::Copy::shows(const Attributes& attributes) const {
+    return shown && !had_other_size && shown->mode == attributes.mode &&
+           shown->gid == attributes.gid && shown->mtime == attributes.mtime;
+}
+
 CacheDecision CachedContent::open(KernelNode node, const OpenFile& file, bool is_shared) {
     CacheDecision decision;
     if (file.is_virtual()) return decision;
@@ -95,6 +102,7 @@ void CachedContent::told(KernelNode node, const Attributes& attributes) {
     const MutexLock lock(mutex_);
     Copy& copy = copies_[node];
     copy.told = std::max(copy.told, attributes.version);
+    copy.shown = attributes;
 }
 
 bool CachedContent::admit_other_size(KernelNode node) {
@@ -118,14 +126,17 @@ void CachedContent::wrote(KernelNode node, Version version) {
     if (found != copies_.end()) found->second.own_write = version;
 }
 
-void CachedContent::changed(KernelNode node, const store::Change& change) {
-    bool is_own_write = false;
+void CachedContent::changed(KernelNode node, const store::Change& change,
+                            const std::optional<Attributes>& renamed) {
+    bool is_known = false;
     {
         const MutexLock lock(mutex_);
         const auto found = copies_.find(node);
         if (found != copies_.end()) {
             Copy& copy = found->second;
-            is_own_write = std::exchange(copy.own_write, {}) == change.version;
+            const bool is_own_write = std::exchange(copy.own_write, {}) == change.version;
+            is_known = is_own_write && (change.kind != store::Change::Kind::Moved ||
+                                        (renamed && copy.shows(*renamed)));
             copy.changed = Clock::now();
             // After a state transfer, a version can come again with other content.
             copy.pages = {};
@@ -135,7 +146,7 @@ void CachedContent::changed(KernelNode node, const store::Change& change) {
             if (change.kind == store::Change::Kind::Modified && users > 0) drop_pages(node);
         }
     }
-    if (!is_own_write) drop_attributes(node);
+    if (!is_known) drop_attributes(node);
 }
 
 void CachedContent::drop_attributes(KernelNode node) {

@@ -10,12 +10,14 @@
 // A change drops the attributes before it is acknowledged, which waits for nothing in the kernel.
 // Dropping pages waits for reads in progress, so the thread "fuse-notify" does that, and no write
 // waits for it. The kernel knows the effect of its own writes, and is not told of those.
+// Nor is it told of its own rename if that leaves the mode and the time unchanged, as in a save.
 #pragma once
 
 #include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <thread>
 #include <unordered_map>
 #include <unordered_set>
@@ -59,10 +61,12 @@ public:
     /// Whether the size by which the kernel cuts what it reads is that of the version that was opened.
     bool has_size_of(KernelNode node, const OpenFile& file) const CFSGATE_EXCLUDES(mutex_);
 
-    /// A write through this node is about to give the tree this version.
+    /// A write or rename through this mount is about to give the tree this version.
     void wrote(KernelNode node, Version version) CFSGATE_EXCLUDES(mutex_);
     /// The node's own file has changed. From the thread that published the change.
-    void changed(KernelNode node, const store::Change& change) CFSGATE_EXCLUDES(mutex_);
+    /// `renamed`: its attributes after a rename, if they can be read.
+    void changed(KernelNode node, const store::Change& change,
+                 const std::optional<Attributes>& renamed) CFSGATE_EXCLUDES(mutex_);
     void drop_attributes(KernelNode node);
 
     std::uint64_t notifications() const { return sent_.load(std::memory_order_relaxed); }
@@ -78,7 +82,9 @@ private:
         Version pages;  ///< that the kernel may hold; 0: the next open drops them
         Version own_write;
         Clock::time_point changed;
+        std::optional<Attributes> shown;  ///< the last that went out
 
+        bool shows(const Attributes& attributes) const;
         void count_open(const OpenFile& file, bool is_cached);
     };
     void drop_pages(KernelNode node) CFSGATE_REQUIRES(mutex_);

@@ -124,6 +124,11 @@ void do_rename(fuse_req_t request, fuse_ino_t parent, const char* name, fuse_ino
         };
     Order order = order_of(caller, FileSystem::Done<ChangeEffect>(done));
     if (adapter.repeats.answer_rename(order, *directory, name, *target, new_name)) return;
+    order.before_commit = [&adapter, note = order.before_commit](const UncommittedChange& change) {
+        if (note) note(change);
+        for (const KernelNode node : adapter.nodes.of(change.file))
+            adapter.cache.wrote(node, change.version);
+    };
     adapter.files.rename(std::move(order), *directory, name, *target, new_name);
 }
 
