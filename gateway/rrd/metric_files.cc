@@ -200,17 +200,12 @@ Status MetricFiles::create(const replication::MetricUpdate& update, const std::s
     std::filesystem::create_directories(folder, error);
     if (error) return fail(Errno::InputOutput, folder.string() + ": " + error.message());
     const auto layout = replication::metric_file_layout(update.kind, update.format);
-    if (library_ == nullptr) {
-        auto loaded = Library::load();
-        if (!loaded) {
-            std::string command = "CREATE " + path + " -s " + std::to_string(kStepSeconds) +
-                                  " -b " + std::to_string(last_midnight());
-            for (const std::string& word : layout) command += " " + word;
-            if (ask_cached(command)) return {};
-            return tl::unexpected(loaded.error());
-        }
-        library_ = std::move(*loaded);
-    }
+    std::string command = "CREATE " + path + " -s " + std::to_string(kStepSeconds) + " -b " +
+                          std::to_string(last_midnight());
+    for (const std::string& word : layout) command += " " + word;
+    const Status cached = ask_cached(command);
+    if (cached || cached.error().code == Errno::TimedOut) return cached;
+    if (library_ == nullptr) library_ = CFSGATE_TRY(Library::load());
     return library_->create(path, layout);
 }
 

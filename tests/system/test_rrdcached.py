@@ -54,6 +54,7 @@ def test_no_sample_is_lost_while_rrdcached_stalls():
 
         report(*range(10))
         await_written(10)
+        assert b"librrd" not in cfs.read(f"/proc/{node.daemon.pid}/maps"), "rrdcached creates files"
         cached.send(signal.SIGSTOP)
         try:
             report(10, 11)
