@@ -17,9 +17,10 @@
 namespace cfsgate {
 namespace {
 
-/// Larger than the buffers of a 1 MiB save, which would otherwise fault in new pages each time.
-constexpr int kOwnMappingBytes = 2 << 20;
-constexpr int kFreeBytesKept = 4 << 20;
+/// glibc's defaults. Setting them keeps it from raising them to the largest buffer that was freed.
+constexpr int kOwnMappingBytes = 128 << 10;
+constexpr int kFreeBytesKept = 128 << 10;
+constexpr int kGrowthBeforeRelease = 256 << 10;
 
 std::atomic<bool> is_memory_locked{false};
 
@@ -55,7 +56,7 @@ void release_free_memory(const Logger& log) {
     const MutexLock lock(mutex);
     if (const auto bytes = anonymous_bytes()) {
         smallest = std::min(smallest, *bytes);
-        if (*bytes < smallest + kFreeBytesKept) return;
+        if (*bytes < smallest + kGrowthBeforeRelease) return;
     }
     const bool has_unlocked = is_memory_locked && ::munlockall() == 0;
     ::malloc_trim(0);
