@@ -19,7 +19,7 @@
 namespace cfsgate::store {
 namespace {
 
-/// Hashing a larger file after every update would cost more than the update.
+/// Hashing a larger file would delay the start.
 constexpr std::uint64_t kDigestedBytesMax = 16U << 20U;
 
 UniqueFd pin_file(const std::string& path) {
@@ -69,17 +69,20 @@ tl::unexpected<Error> fail_overlap(const std::string& file) {
 }
 
 /// The lines by which released binaries, and the fast path of a start, recognize an unedited copy.
-Result<std::vector<KnownFile>> known_lines(const std::string& file, const DatabaseStamp& stamp) {
-    std::string digest;
-    if (stamp.bytes + stamp.wal_bytes <= kDigestedBytesMax) {
-        digest = CFSGATE_TRY(digest_database(file));
-        if (CFSGATE_TRY(stamp_database(file)) != stamp) return std::vector<KnownFile>();
-    }
+std::vector<KnownFile> known_lines(const DatabaseStamp& stamp, const std::string& digest) {
     std::vector<KnownFile> lines{{stamp.fingerprint(), digest, true}};
     if (stamp.closed_fingerprint() != stamp.fingerprint()) {
         lines.push_back({stamp.closed_fingerprint(), digest, true});
     }
     return lines;
+}
+
+/// The same with a digest, which also recognizes a file that was touched. Empty if it has changed.
+Result<std::vector<KnownFile>> known_lines(const std::string& file, const DatabaseStamp& stamp) {
+    if (stamp.bytes + stamp.wal_bytes > kDigestedBytesMax) return known_lines(stamp, "");
+    const std::string digest = CFSGATE_TRY(digest_database(file));
+    if (CFSGATE_TRY(stamp_database(file)) != stamp) return std::vector<KnownFile>();
+    return known_lines(stamp, digest);
 }
 
 /// Leaves no log that SQLite would apply to the next config.db.
@@ -350,7 +353,8 @@ Status ConfigDbCopy::save_record(bool is_blocked) {
     if (is_blocked && stamp_) note_blocked_checkpoint(*record.generations, *stamp_);
     if (stamp_ && !rows_.was_modified()) {
         const bool is_listed = record_->find(*stamp_) != nullptr;
-        record.known = is_listed ? record_->known : CFSGATE_TRY(known_lines(file_, *stamp_));
+        // A digest would cost more than the update, and the generation identifies a touched copy.
+        record.known = is_listed ? record_->known : known_lines(*stamp_, "");
     }
     if (is_record_durable_ && record.encode() == record_->encode()) return {};
     unsaved_record_ = record;
