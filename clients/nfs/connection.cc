@@ -166,10 +166,9 @@ Status NfsConnection::ask_limits() {
                             });
 }
 
-template <class Reply, class Arguments, class Take>
-Status NfsConnection::call(const std::string& path,
-                           int (*begin)(rpc_context*, rpc_cb, Arguments*, void*),
-                           Arguments arguments, const Take& take) {
+template <class Reply, class Begin, class Arguments, class Take>
+Status NfsConnection::call(const std::string& path, const Begin& begin, Arguments arguments,
+                           const Take& take) {
     const auto end = Clock::now() + std::chrono::seconds(server_.rpc.timeout_seconds);
     nfsstat3 status = NFS3_OK;
     for (;;) {
@@ -367,14 +366,17 @@ Result<std::string> NfsConnection::read_all(const std::string& path, const Node&
     std::string content;
     bool end = false;
     progress.set_total(file.attributes.size);
+    std::string buffer(read_bytes_max_, '\0');
+    const auto begin = [&](rpc_context* context, rpc_cb callback, READ3args* request, void* data) {
+        return begin_nfs_read(context, callback, request, buffer, data);
+    };
     while (!end) {
         const READ3args arguments{to_wire(file.handle), content.size(), read_bytes_max_};
-        CFSGATE_TRY(
-            call<READ3res>(path, rpc_nfs3_read_async, arguments, [&](const READ3res& reply) {
-                const auto& part = reply.READ3res_u.resok;
-                content.append(part.data.data_val, part.data.data_len);
-                end = part.eof != 0 || part.data.data_len == 0;
-            }));
+        CFSGATE_TRY(call<READ3res>(path, begin, arguments, [&](const READ3res& reply) {
+            const std::string_view part = nfs_read_data(reply.READ3res_u.resok, buffer);
+            content.append(part);
+            end = reply.READ3res_u.resok.eof != 0 || part.empty();
+        }));
         if (content.size() > limits::kFileBytesMax) {
             return fail(Errno::FileTooBig, name_of(path) + ": file exceeds the size limit");
         }

@@ -93,9 +93,8 @@ private:
     NfsConnection(NfsServer server, std::unique_ptr<RpcSession> session);
     Status mount();
     Status ask_limits();
-    template <class Reply, class Arguments, class Take>
-    Status call(const std::string& path, int (*begin)(rpc_context*, rpc_cb, Arguments*, void*),
-                Arguments arguments, const Take& take);
+    template <class Reply, class Begin, class Arguments, class Take>
+    Status call(const std::string& path, const Begin& begin, Arguments arguments, const Take& take);
     Result<Node> lookup(const std::string& path, const Handle& directory, const std::string& name);
     Result<NfsAttributes> attributes_of(const std::string& path, const Handle& handle);
     Result<std::string> link_text(const std::string& path, const Handle& handle);
