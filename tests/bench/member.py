@@ -10,6 +10,7 @@ import json
 import os
 import random
 import socket
+import subprocess
 import sys
 import time
 
@@ -21,6 +22,7 @@ from random_faults.client import Fuse, Nfs  # noqa: E402
 GUESTS_PER_NODE = 100
 STORAGES = 8
 TASKS = 50
+LISTS_PER_CONNECTION = 20
 
 
 def timed(action, *arguments):
@@ -35,6 +37,8 @@ class Services:
         self.first_guest = 100 + int(self.node[1:]) - 1
         self.client = ipc_client.Client()
         self.files = {"fuse": Fuse(), "nfs": Nfs()}
+        self.reader = None
+        self.further_clients = []
         # RRD files accept one update for each second.
         self.clock = itertools.count(int(time.time()))
 
@@ -82,7 +86,19 @@ class Services:
         return [timed(lambda: (files.write(temporary, text), files.rename(temporary, "bench.cfg")))]
 
     def read_saved(self, interface):
-        return [timed(self.files[interface].read, "bench.cfg")]
+        """By a C program, because Python needs as long for an NFS call as the server."""
+        self.reader = self.reader or subprocess.Popen(
+            [cfs.program("nfs_load"), "read"], text=True, stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE)
+        print(interface, "bench.cfg", file=self.reader.stdin, flush=True)
+        return [float(self.reader.stdout.readline())]
+
+    def connect(self, count):
+        """Keeps that many further IPC connections, which have used all of their buffers."""
+        self.further_clients = [ipc_client.Client() for _ in range(int(count))]
+        for client in self.further_clients * LISTS_PER_CONNECTION:
+            client.ask(3)
+        return [0]
 
     def tasks(self, log_entries):
         """Publishes a full task list, and adds entries to the cluster log."""

@@ -4,10 +4,13 @@
 //
 //   nfs_load HOST NFS-PORT MOUNT-PORT EXPORT DIRECTORY SECONDS DEPTH[,DEPTH...] OPERATION...
 //   nfs_load bare PORT       an event loop that does nothing but answer: the ceiling
+//   nfs_load read            for each line of input, "fuse NAME" or "nfs NAME", reads that file of
+//                            /etc/pve once, and prints the milliseconds
 //
 // DIRECTORY, below the export, must hold the file `file` (at least 4096 bytes) and a directory
 // `list` with 1000 files.
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -23,6 +26,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <functional>
+#include <iostream>
 #include <map>
 #include <sstream>
 #include <string>
@@ -153,12 +157,13 @@ class ReadLoad final : public Load {
         READ3args args{};
         args.file = target.file.fh();
         args.count = 4096;
-        rpc_nfs3_read_async(target.rpc, answered, &args, this);
+        cfsgate::clients::begin_nfs_read(target.rpc, answered, &args, buffer_, this);
     }
     bool check(void* data) override {
         auto* result = static_cast<READ3res*>(data);
         return result->status == NFS3_OK && result->READ3res_u.resok.count == 4096;
     }
+    std::array<char, 4096> buffer_{};
 };
 
 /// One listing of 1000 entries per count, by as many calls as the server needs. A chain of calls
@@ -406,9 +411,53 @@ Target connect_bare(char** arguments) {
     return target;
 }
 
+void read_over_nfs(rpc_context* rpc, Handle& root, const std::string& name) {
+    std::array<char, 4096> buffer{};
+    Handle file = look_up(rpc, root, name);
+    READ3args args{file.fh(), 0, buffer.size()};
+    bool done = false;
+    const auto answered = [](rpc_context*, int status, void* data, void* self) {
+        auto* result = static_cast<READ3res*>(data);
+        if (status != RPC_STATUS_SUCCESS || result->status != NFS3_OK ||
+            result->READ3res_u.resok.count == 0)
+            die("READ failed");
+        *static_cast<bool*>(self) = true;
+    };
+    if (cfsgate::clients::begin_nfs_read(rpc, answered, &args, buffer, &done) != 0)
+        die(rpc_get_error(rpc));
+    wait_for(rpc, done);
+}
+
+void read_from_mount(const std::string& path) {
+    std::array<char, 4096> buffer{};
+    const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+    if (file < 0 || ::read(file, buffer.data(), buffer.size()) <= 0 || ::close(file) != 0)
+        die("cannot read " + path);
+}
+
+/// Both interfaces are read from C, so that the times compare the servers.
+int time_single_reads() {
+    std::string root_path = "/etc/pve";
+    rpc_context* rpc = nullptr;
+    Handle root;
+    for (std::string interface, name; std::cin >> interface >> name;) {
+        if (interface == "nfs" && rpc == nullptr) {
+            rpc = connect_port("127.0.0.1", 2049, NFS_PROGRAM, NFS_V3);
+            root = mount(rpc, root_path.data());
+        }
+        const auto start = Clock::now();
+        interface == "nfs" ? read_over_nfs(rpc, root, name) : read_from_mount("/etc/pve/" + name);
+        std::cout << std::chrono::duration<double, std::milli>(Clock::now() - start).count() << '\n'
+                  << std::flush;
+    }
+    if (rpc != nullptr) rpc_destroy_context(rpc);
+    return 0;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
+    if (argc == 2 && std::string(argv[1]) == "read") return time_single_reads();
     if (argc == 3 && std::string(argv[1]) == "bare") serve_bare(std::atoi(argv[2]));
     if (argc < 9) die("see the head of the source for the arguments");
     Target target = std::string(argv[4]) == "-" ? connect_bare(argv) : connect_to(argv);

@@ -4,11 +4,13 @@
 packages' settings, HA heartbeats, 40 days of history and 0.25 ms per link.
 
 The clusters run at once and get operations in turn. pmxcfs has no NFS export, so those rows are
-compared with its mount. Requires root; everything runs in its own namespaces.
+compared with its mount. --old adds another release. Requires root; everything runs in its own
+namespaces.
 """
 import argparse
 import collections
 import contextlib
+import glob
 import os
 import statistics
 import tempfile
@@ -22,7 +24,9 @@ from servers import cfs, cluster, say
 
 from harness import aged_stores
 
-GUESTS = 1000
+# With that of member.py, about as many as the services of Proxmox VE hold.
+FURTHER_CONNECTIONS = 12
+SECONDS_AFTER_SAVE = 4  # in which config.db and the audit log follow
 DELAY_MS = 0.25
 TURNS_PER_ROUND = 10
 # The lines for member.py. A read follows the save of its file.
@@ -41,7 +45,8 @@ def start_ring(stack, options, name, command):
     directory = tempfile.mkdtemp(prefix="ring-", dir=options.directory)
     ring = stack.enter_context(
         cluster.Cluster(3, daemon_command=command, directory=directory, quick=False, token=3000))
-    aged_stores.install(ring, aged_stores.NEW if options.quick else aged_stores.FULL, GUESTS)
+    aged_stores.install(ring, aged_stores.NEW if options.quick else aged_stores.FULL,
+                        options.guests)
     for node in ring.nodes:
         if name == rings.PMXCFS:
             cfs.cfsgate("export", "--state", node.disk(), f"{directory}/config.db", check=True)
@@ -52,11 +57,46 @@ def start_ring(stack, options, name, command):
     return ring
 
 
+def start_rrdcached(node):
+    os.makedirs(f"{node.root}/var/lib/rrdcached/db", exist_ok=True)
+    node.spawn("rrdcached", "-g", "-B", "-b", "/var/lib/rrdcached/db/", "-l",
+               "unix:/run/rrdcached.sock")
+    servers.wait_for(lambda: os.path.exists(f"{node.root}/run/rrdcached.sock"), 30, "rrdcached")
+
+
+def lone_save_ms(node, ask):
+    """The daemon's CPU time for a save and its aftermath, without heartbeats."""
+    with node.cluster.quiet():
+        time.sleep(SECONDS_AFTER_SAVE)
+        before = rings.cpu_seconds([node.daemon])
+        ask("save")
+        time.sleep(SECONDS_AFTER_SAVE)
+        return 1000 * (rings.cpu_seconds([node.daemon]) - before)
+
+
+def memory_rows(node, ask):
+    """Yields the sizes with one IPC connection, with a host's, and after a guest's first sample."""
+    def sizes(condition):
+        return zip((f"Private memory, {condition}, MiB", f"Resident memory, {condition}, MiB"),
+                   servers.memory(node.daemon.pid))
+
+    yield from sizes("1 IPC connection")
+    ask(f"connect {FURTHER_CONNECTIONS}")
+    yield from sizes(f"{FURTHER_CONNECTIONS + 1} connections")
+    start_rrdcached(node)
+    ask("status 1")
+    servers.wait_for(lambda: glob.glob(f"{node.root}/var/lib/rrdcached/db/pve*node*/{node.name}"),
+                     60, "the RRD files")
+    yield from sizes("the same after a new guest")
+
+
 def measure(options):
     """Returns the samples by row and by server."""
     default = [cfs.program("cfsgated"), "--foreground"]
     commands = {"default": default,
                 "relaxed": [*default, "--ack", "delivery", "--durability", "relaxed"]}
+    if options.old:
+        commands["other cfsgate"] = [os.path.abspath(options.old), *default[1:]]
     if options.peer:
         commands[rings.PMXCFS] = rings.pmxcfs(options)
     figures = collections.defaultdict(lambda: {name: [] for name in commands})
@@ -73,9 +113,11 @@ def measure(options):
                     time.sleep(saves.PAUSE_SECONDS)
                     figures[f"{row}, ms"][name] += ask(
                         line.replace("nfs", "fuse") if name == rings.PMXCFS else line)
-        for name, node in nodes.items():
-            for row, size in zip(("Private", "Resident"), servers.memory(node.daemon.pid)):
-                figures[f"{row} memory, MiB"][name].append(size)
+        for name, ask in members * (1 if options.quick else options.rounds):
+            figures["CPU time of a lone save, ms"][name].append(lone_save_ms(nodes[name], ask))
+        for name, ask in members:
+            for row, size in memory_rows(nodes[name], ask):
+                figures[row][name].append(size)
     return figures
 
 
@@ -90,6 +132,8 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     servers.add_options(parser)
+    servers.add_old_option(parser)
+    parser.add_argument("--guests", type=int, default=1000)
     options = parser.parse_args()
     servers.in_own_mounts()
     servers.check_options(options)
