@@ -213,6 +213,19 @@ class Daemon(Node):
         command += ["--nfs-port", "0"] if self.nfs else ["--nfs", "off"]
         return command + self.arguments
 
+    def private_defaults(self, command):
+        """Options that keep a daemon from the host's files, for each that `command` leaves open."""
+        given = {str(word).partition("=")[0] for word in command}
+        options = []
+        if "--config" not in given:
+            options += ["--config", "/dev/null"]
+            if "--corosync-conf" not in given:
+                options += ["--corosync-conf", f"{self.base}/corosync.conf"]
+        # Only IPC brings samples. Older releases know only this name of --rrd-dir.
+        if "--ipc" in given and not given & {"--metrics", "--rrd-dir"}:
+            options += ["--metrics", f"{self.base}/metrics"]
+        return options
+
     def full_environment(self):
         environment = dict(os.environ)
         for name, extra in (("ASAN_OPTIONS", "detect_stack_use_after_return=0"),
@@ -248,6 +261,7 @@ class Daemon(Node):
         if self.mounts:
             prerequisites.before_mounting()
         command, environment, passed = self.command(name), self.full_environment(), ()
+        command = [*command, *self.private_defaults(command)]
         if self.keeper is not None:
             command, passed = self.keeper.pass_to(command, environment)
         elif self.kept is not None:
