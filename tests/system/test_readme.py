@@ -6,20 +6,18 @@ import re
 import pytest
 
 import cfs
-from harness import checkout, prerequisites
+from harness import checkout, logins, prerequisites
 
 pytestmark = [pytest.mark.lane("cluster"),
               pytest.mark.needs(prerequisites.mounts, prerequisites.program("bwrap", "bubblewrap"))]
 
 SEPARATOR = "--- exit code "
-# History names the user who has logged in.
 SETUP = """set -e
 # A demonstration that runs on the host would stay in this namespace's mount table.
 if grep -q ' /run/cfsgate-demo ' /proc/self/mountinfo; then umount -cil /run/cfsgate-demo; fi
 mount -t tmpfs -o mode=755 run /run
 mount -t tmpfs -o mode=755 lib /var/lib
 ip link set lo up
-[ ! -e /proc/self/loginuid ] || echo 0 >/proc/self/loginuid
 export LC_ALL=C PATH="$PWD/tools:$PATH:/usr/sbin"
 set +e
 exec 2>&1
@@ -64,6 +62,7 @@ def source(tmp_path):
 @pytest.mark.seconds(300)
 def test_the_tour_prints_what_it_shows(source):
     steps = read_steps()
+    logins.log_out()  # as in a container
     script = SETUP + "".join(f"{command}\necho {SEPARATOR}$?\n" for command, _ in steps)
     done = cfs.run("unshare", "--mount", "--net", "--pid", "--kill-child", "--mount-proc",
                    "bash", "-c", script, cwd=source, data=b"", timeout=280, check=True)
