@@ -79,6 +79,7 @@ add_library(cfsgate_cluster_plans STATIC
   cluster/plans/leave.cc
   cluster/plans/link_changes.cc
   cluster/plans/membership.cc
+  cluster/plans/mentions.cc
   cluster/plans/node_setup.cc
   cluster/plans/qdevice.cc
   cluster/plans/qdevice_suspension.cc
@@ -202,6 +203,7 @@ add_library(cfsgate_commands STATIC
   commands/cluster/qdevice_status.cc
   commands/cluster/qdevice_token.cc
   commands/cluster/rekey.cc
+  commands/cluster/remaining_mentions.cc
   commands/cluster/remove.cc
   commands/cluster/rename_node.cc
   commands/cluster/repair_configuration.cc

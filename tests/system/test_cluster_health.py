@@ -89,6 +89,30 @@ def test_an_edit_keeps_the_vote_of_the_qdevice():
         assert has_vote(first) and machines.status(first)["quorate"]
 
 
+def mentions_after(node, *words):
+    """The command's warnings about files, which its dry run must have printed too."""
+    def warnings(*options):
+        printed = node.cfsgate("cluster", *words, "--json", *options).stdout
+        found = json.loads(printed[printed.index("{\n"):])["warnings"]
+        return [warning for warning in found if "still contain" in warning]
+    predicted = warnings("--dry-run")
+    assert warnings() == predicted
+    return predicted
+
+
+def test_remove_names_the_files_that_still_mention_the_node():
+    with machines.Machines(1) as hosts:
+        node = hosts[1]
+        node.cfsgate("cluster", "create", "lab")
+        for path, text in {"status.cfg": "server dead.example.org", "c.cfg": "deadline",
+                           "nodes/dead/config": "description: dead",
+                           "storage.cfg": "dir: d\n\tnodes n1,dead\n"}.items():
+            save(node, path, text)
+        findings.run(node, "echo dead.example.org >/etc/mailname")
+        in_tree, on_host = mentions_after(node, "remove", "dead", "--keep-keys")
+        assert in_tree.endswith(": status.cfg") and on_host.endswith(": /etc/mailname")
+
+
 def test_what_commands_leave_behind():
     with machines.Machines(2) as hosts:
         first, second = hosts.nodes
@@ -97,8 +121,7 @@ def test_what_commands_leave_behind():
                            "c.cfg": "n22 an2 n2-new",
                            "storage.cfg": "dir: d\n\tnodes n2\n"}.items():
             save(first, path, text)
-        done = second.cfsgate("cluster", "rename-node", "n2", "n2-new", "--json")
-        (warning,) = json.loads(done.stdout[done.stdout.index("{\n"):])["warnings"]
+        (warning,) = mentions_after(second, "rename-node", "n2", "n2-new")
         assert {"other/a.cfg", "priv/b"} <= set(warning.split(": ")[-1].split(", "))
         assert not re.search(r"\bc\.cfg|storage\.cfg", warning)
 

@@ -10,6 +10,7 @@
 #include "clients/cluster/plans/reference_checks.h"
 #include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/options.h"
+#include "clients/commands/cluster/remaining_mentions.h"
 #include "clients/commands/cluster/run.h"
 #include "clients/commands/command_table.h"
 
@@ -39,7 +40,7 @@ Result<int> run_cluster_remove(const Arguments& arguments, Environment& environm
     }
     const auto random = CFSGATE_TRY(environment.local().random_bytes(kAuthkeyBytes));
     const auto key = arguments.has(kKeepKeys) ? std::nullopt : std::optional(random);
-    return run_change(arguments, environment, [&](ClusterState& state) {
+    const auto planner = [&](ClusterState& state) {
         const auto traces = look_for(environment.local().tree(), nodes, state.local.name);
         if (!traces) return failure_to_read(state, traces.error());
         Plan plan = plan_remove(state, nodes, *traces, key);
@@ -54,6 +55,9 @@ Result<int> run_cluster_remove(const Arguments& arguments, Environment& environm
         inspect_hosts(environment, state.others_online(), state);
         add_ssh_revocation(state, nodes, *records, plan);
         return plan;
+    };
+    return run_change(arguments, environment, planner, [&](const Plan& pending) {
+        return remaining_mentions(environment.local(), nodes, "", pending);
     });
 }
 
@@ -64,7 +68,8 @@ const DeclaredCommand kClusterRemoveCommand({
     .description =
         "Deletes each NODE from the node list and from storages, HA, SDN, resource mappings, jobs "
         "and permissions, deletes its directory in /etc/pve/nodes, and rotates the cluster keys. "
-        "Lists the references that it cannot remove, such as a storage that a guest still uses. "
+        "Lists the references that it cannot remove, such as a storage that a guest still uses, "
+        "and the other files that still contain NODE. "
         "Move the node's guests first with \"cfsgate guests recover\". The previous state is saved "
         "as a snapshot. Name all lost nodes in one command.",
     .examples = {"cfsgate cluster remove n3", "cfsgate cluster remove n2 n3 --dry-run"},

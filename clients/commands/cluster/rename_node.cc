@@ -2,7 +2,6 @@
 #include "clients/cluster/plans/rename_node.h"
 
 #include <algorithm>
-#include <cctype>
 #include <utility>
 
 #include "clients/cluster/formats/lists.h"
@@ -12,6 +11,7 @@
 #include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/own_names.h"
+#include "clients/commands/cluster/remaining_mentions.h"
 #include "clients/commands/cluster/run.h"
 #include "clients/commands/command_table.h"
 #include "clients/host/host_names.h"
@@ -92,40 +92,6 @@ Result<Renaming> look_at_names(Environment& environment, const ClusterState& sta
     return found;
 }
 
-/// As a whole word, and not as a part of the new name.
-bool has_old_name(std::string_view text, const std::string& from, const std::string& to) {
-    const auto is_word_at = [&](std::size_t at, const std::string& word) {
-        const auto is_letter = [&](std::size_t i) {
-            return i < text.size() && std::isalnum(static_cast<unsigned char>(text[i])) != 0;
-        };
-        return at < text.size() && text.substr(at).starts_with(word) && !is_letter(at - 1) &&
-               !is_letter(at + word.size());
-    };
-    for (auto at = text.find(from); at != std::string_view::npos; at = text.find(from, at + 1)) {
-        const bool is_new =
-            to.find(from) != std::string::npos && is_word_at(at - to.find(from), to);
-        if (is_word_at(at, from) && !is_new) return true;
-    }
-    return false;
-}
-
-Status find_old_name(const TreeFiles& tree, const std::string& directory, const std::string& from,
-                     const std::string& to, std::vector<std::string>& paths) {
-    for (const TreeFiles::Item& item : CFSGATE_TRY(tree.list(directory))) {
-        // The virtual files begin with a dot.
-        if (directory.empty() && item.name.starts_with('.')) continue;
-        const std::string path = (directory.empty() ? "" : directory + "/") + item.name;
-        if (item.is_directory) {
-            CFSGATE_TRY(find_old_name(tree, path, from, to, paths));
-            continue;
-        }
-        auto text = tree.read_virtual(path);
-        if (!text) text = tree.read(path);  // slower, but it accepts a file that was just deleted
-        if (has_old_name(path + "\n" + CFSGATE_TRY(text), from, to)) paths.push_back(path);
-    }
-    return {};
-}
-
 }  // namespace
 
 Result<int> run_cluster_rename_node(const Arguments& arguments, Environment& environment) {
@@ -135,14 +101,8 @@ Result<int> run_cluster_rename_node(const Arguments& arguments, Environment& env
         if (!is_name(name)) return refuse(arguments, name + " is not a valid node name");
     }
     if (from == to) return refuse(arguments, "the old and the new name are the same");
-    const auto check = [&]() -> std::vector<std::string> {
-        std::vector<std::string> paths;
-        const Status searched = find_old_name(environment.local().tree(), "", from, to, paths);
-        if (!searched)
-            return {"cannot search /etc/pve for the old name: " + searched.error().detail};
-        if (paths.empty()) return {};
-        return {"these files in /etc/pve still contain '" + from +
-                "'; edit those that mean this node: " + joined(paths)};
+    const auto check = [&](const Plan& pending) {
+        return remaining_mentions(environment.local(), {from}, to, pending);
     };
     const auto plan = [&](const ClusterState& state) {
         auto wanted = look_at_names(environment, state, from, to);
@@ -162,7 +122,7 @@ const DeclaredCommand kClusterRenameNodeCommand({
         "/etc/hosts on all nodes, and the configuration that refers to the node. Stop or migrate "
         "its guests first. The other nodes keep running, and the previous state is saved as a "
         "snapshot. On a standalone host whose name was already changed to NEW, it moves the guests "
-        "and settings of OLD. At the end, it lists the files that still contain OLD.",
+        "and settings of OLD. It lists the files that still contain OLD, also in a dry run.",
     .examples = {"cfsgate cluster rename-node n3 alpha"},
     .options = restart_options(),
     .run = on_this_host<run_cluster_rename_node>,

@@ -92,7 +92,7 @@ int run_logged(const Arguments& arguments, Environment& environment, const Clust
         const Status done = execute(environment, plan, endpoint, log, guard);
         if (!done) return refuse(arguments, done.error().detail, kFailed);
     }
-    if (check && !arguments.has(kDryRun)) append(plan.unresolved, check());
+    if (check) append(plan.unresolved, check(arguments.has(kDryRun) ? plan : Plan()));
     return print_done(arguments, plan);
 }
 

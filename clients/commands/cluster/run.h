@@ -28,8 +28,8 @@ int run_host_change(const Arguments& arguments, Environment& environment, const 
 
 /// May add facts to the state, with inspect_hosts().
 using Planner = std::function<Plan(ClusterState&)>;
-/// Inspects the result of a plan that has run. Returns the defects that remain.
-using ResultCheck = std::function<std::vector<std::string>()>;
+/// Returns the defects that remain after `pending`: the plan in a dry run, and otherwise an empty one.
+using ResultCheck = std::function<std::vector<std::string>(const Plan& pending)>;
 
 /// For changes to a running cluster: plans and executes under the configuration lock.
 int run_change(const Arguments& arguments, Environment& environment, const Planner& planner,
