@@ -45,6 +45,7 @@ target_include_directories(cfsgate_client_base SYSTEM PRIVATE ${CURL_INCLUDE_DIR
 add_library(cfsgate_cluster_plans STATIC
   cluster/formats/certificates.cc
   cluster/formats/cluster_facts.cc
+  cluster/formats/cmap_dump.cc
   cluster/formats/configuration.cc
   cluster/formats/corosync_lint.cc
   cluster/formats/corosync_schema.cc
@@ -67,6 +68,8 @@ add_library(cfsgate_cluster_plans STATIC
   cluster/model/preflight.cc
   cluster/model/qdevice_rules.cc
   cluster/model/quorum.cc
+  cluster/model/rollback_rules.cc
+  cluster/model/survey.cc
   cluster/model/validator.cc
   cluster/plans/catch_up.cc
   cluster/plans/checks.cc
@@ -99,9 +102,11 @@ target_link_libraries(cfsgate_cluster_plans PUBLIC cfsgate_client_base PRIVATE P
 add_library(cfsgate_cluster_manager STATIC
   cluster/executor/executor.cc
   cluster/executor/inspection.cc
+  cluster/executor/member_survey.cc
   cluster/executor/operation_log.cc
   cluster/executor/procedures.cc
   cluster/executor/reconfiguration.cc
+  cluster/executor/rollback.cc
   cluster/executor/system_environment.cc
   cluster/join_server/join_routes.cc
   cluster/join_server/legacy_requests.cc

@@ -2,6 +2,7 @@
 add_executable(simulate_cluster
   host_effects.cc
   invariants.cc
+  losses.cc
   main.cc
   memory_tree.cc
   scenario.cc

@@ -260,9 +260,12 @@ Result<std::string> perform_simulated(Process& process, Host& host,
             if (&host != &process.host) return fail(Errno::NotSupported, "not the local node");
             return TreeEffects{process}.apply(task);
         } else {
-            return process.session.change(process, host.label + ": " + describe(Action(task)), [&] {
-                return HostEffects{process.session, host, product}.apply(task);
-            });
+            return process.session.change(
+                process, host.label + ": " + describe(Action(task)), [&]() -> Status {
+                    if (&host != &process.host && !process.host.can_log_in_to(host))
+                        return fail(Errno::InputOutput, "the connection was lost");
+                    return HostEffects{process.session, host, product}.apply(task);
+                });
         }
     };
     CFSGATE_TRY(std::visit(perform, operation));

@@ -75,6 +75,35 @@ std::string differences(const World& before, const World& after) {
     return names;
 }
 
+std::string stranded_member(const World& world) {
+    for (const Host& host : world.hosts) {
+        if (!host.corosync ||
+            host.corosync->config->version <= world.version_before_rollback.value_or(UINT64_MAX)) {
+            continue;
+        }
+        for (const Host& other : world.hosts) {
+            if (other.files.contains(kConfFile) && other.can_log_in_to(host) &&
+                other.entry_in(*host.corosync->config) != nullptr &&
+                (!other.corosync || other.partition != host.partition)) {
+                return other.label;
+            }
+        }
+    }
+    return "";
+}
+
+std::string member_states(const World& before, const World& after, const Shape& shape) {
+    std::string states;
+    for (std::size_t i = 0; i < shape.nodes; ++i) {
+        const Host& host = after.hosts[i];
+        states += host.is_quorate ? " Q" : host.corosync ? " r" : " -";
+        const bool is_same =
+            host.corosync && host.corosync->config->settings == cluster_config(before).settings;
+        states += is_same ? '=' : '*';
+    }
+    return states;
+}
+
 std::multiset<std::string> shared_state(const World& world) {
     std::multiset<std::string> facts;
     std::istringstream settings(cluster_config(world).settings);

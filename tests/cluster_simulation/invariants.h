@@ -17,6 +17,14 @@ std::string differences(const World& before, const World& after);
 std::string cluster_defect(const UseCase& use_case, const World& before, const World& after,
                            bool is_qdevice_excused);
 
+/// A member that is not in the ring of a host which runs the text of a rollback, and which it can
+/// reach over SSH; empty if there is none.
+std::string stranded_member(const World& world);
+
+/// Two characters for each member. The first is Q if it has quorum, r if its corosync only runs,
+/// and - otherwise. The second is = if it runs the settings of `before`, and * otherwise.
+std::string member_states(const World& before, const World& after, const Shape& shape);
+
 /// The lines of the cluster's corosync.conf, without its version, and the paths of its files.
 std::multiset<std::string> shared_state(const World& world);
 

@@ -22,6 +22,8 @@ struct Selection {
     unsigned seed = 1;
     std::size_t shapes = 6;
     bool is_complete = false;
+    bool has_only_losses = false;
+    bool prints_endings = false;
     std::string filter;
 };
 
@@ -32,8 +34,12 @@ std::string finding_text(const std::string& scenario, const Violation& violation
 /// Counts the scenarios, and prints their violations.
 class Tally {
 public:
+    explicit Tally(bool prints_endings) : prints_endings_(prints_endings) {}
+
     void add(const std::string& scenario, const ScenarioResult& result) {
         ++scenarios_;
+        if (prints_endings_ && !result.ending.empty())
+            std::cout << scenario << result.ending << '\n';
         for (const Violation& violation : result.violations) {
             ++failures_;
             std::cout << "FAILED " << finding_text(scenario, violation) << '\n' << std::flush;
@@ -47,6 +53,7 @@ public:
     }
 
 private:
+    bool prints_endings_;
     std::size_t scenarios_ = 0;
     std::size_t failures_ = 0;
 };
@@ -65,7 +72,7 @@ std::pair<Scenario, std::string> find_scenario(const std::string& name) {
     throw std::invalid_argument("unknown scenario: " + name);
 }
 
-/// A cluster on which a use case succeeds without a fault.
+/// A cluster on which a use case does what it should without a fault.
 struct Workable {
     std::string name;
     Scenario scenario;
@@ -96,6 +103,21 @@ void explore_faults(const std::vector<Workable>& clusters, const Selection& sele
     }
 }
 
+/// A sample loses a member at every change, in one way and on one of the clusters that have it.
+void explore_losses(const std::vector<Workable>& clusters, const Selection& selection,
+                    std::mt19937& random, Tally& tally) {
+    for (std::size_t change = 0;; ++change) {
+        std::vector<std::pair<const Workable*, Loss>> chosen;
+        for (const Workable& one : clusters) {
+            if (change >= one.changes) continue;
+            for (const Loss& loss : one.scenario.losses()) chosen.emplace_back(&one, loss);
+        }
+        if (chosen.empty()) break;
+        if (!selection.is_complete) chosen = {chosen[random() % chosen.size()]};
+        for (const auto& [one, loss] : chosen) try_fault(*one, loss.name(), change, tally);
+    }
+}
+
 int explore(const Selection& selection) {
     const std::regex filter(selection.filter);
     std::map<std::string, std::vector<std::pair<Shape, UseCase>>> by_case;
@@ -106,7 +128,7 @@ int explore(const Selection& selection) {
         }
     }
     std::mt19937 random(selection.seed);
-    Tally tally;
+    Tally tally(selection.prints_endings);
     for (auto& [name, variants] : by_case) {
         std::ranges::shuffle(variants, random);
         // The most common clusters are always included.
@@ -122,10 +144,13 @@ int explore(const Selection& selection) {
             const std::string label = name + "/" + shape.name();
             const ScenarioResult plain = scenario->run("");
             tally.add(label, plain);
-            if (plain.succeeded && plain.violations.empty())
+            if ((plain.succeeded || use_case.is_harmful) && plain.violations.empty())
                 clusters.push_back({label, std::move(*scenario), plain.changes});
         }
-        explore_faults(clusters, selection, random, tally);
+        explore_losses(clusters, selection, random, tally);
+        // The other faults end with a repeated command, which must succeed.
+        std::erase_if(clusters, [](const Workable& one) { return one.scenario.is_harmful(); });
+        if (!selection.has_only_losses) explore_faults(clusters, selection, random, tally);
     }
     return tally.finish();
 }
@@ -175,6 +200,9 @@ int run_simulator(int count, char** words) {
     add("shapes", po::value(&selection.shapes), "clusters to sample for each use case");
     add("all", po::bool_switch(&selection.is_complete), "run every scenario");
     add("only", po::value(&selection.filter), "regular expression for CASE/SHAPE");
+    add("losses", po::bool_switch(&selection.has_only_losses), "inject no fault but lost members");
+    add("endings", po::bool_switch(&selection.prints_endings),
+        "print the members' state after each loss, to compare two builds");
     add("replay", po::value<std::string>(), "run one scenario and print its transcript");
     add("self-test", "check that QDevice, quorum and rollback defects are found");
     po::variables_map values;

@@ -78,7 +78,11 @@ ScenarioResult Scenario::run(const std::string& fault) const {
         const Outcome outcome = session.run(world.hosts[case_.host], case_.line);
         result.changes = session.changes;
         result.succeeded = outcome.code == 0;
-        if (result.succeeded) {
+        if (case_.is_harmful) {
+            check_failure(world, outcome);
+            if (!outcome.says("All changes were rolled back"))
+                world.violate("usable", complaint_of(outcome));
+        } else if (result.succeeded) {
             check_success(session, "success");
             check_preview(world, outcome);
         } else {
@@ -105,6 +109,9 @@ void Scenario::run_with_fault(Session& session, const std::string& fault,
     World& world = session.world;
     const std::string name = fault.substr(0, fault.find('@'));
     const std::size_t change = std::stoul(fault.substr(name.size() + 1));
+    for (const Loss& loss : losses()) {
+        if (loss.name() == name) return run_with_loss(session, loss, change, result);
+    }
     std::optional<UseCase> other;
     bool other_succeeded = false;
     if (fault_kinds().contains(name)) {
@@ -139,6 +146,35 @@ void Scenario::run_with_fault(Session& session, const std::string& fault,
         return world.violate("rerun", complaint_of(second));
     check_success(session, "rerun");
     if (!other) check_against_undisturbed_run(session);
+}
+
+void Scenario::run_with_loss(Session& session, const Loss& loss, std::size_t change,
+                             ScenarioResult& result) const {
+    World& world = session.world;
+    for (Host& host : world.hosts) host.must_stay_quorate = false;
+    session.fault = Fault{loss.interrupts ? FaultKind::Aborted : FaultKind::Concurrent, change,
+                          [&] { loss.apply(world); }};
+    const Outcome outcome = session.run(world.hosts[case_.host], case_.line);
+    session.fault.reset();
+    result.changes = session.changes;
+    result.succeeded = outcome.code == 0;
+
+    const Host& host = world.hosts[case_.host];
+    const Host& was = before_.hosts[case_.host];
+    if (outcome.says("All changes were rolled back") && host.corosync && was.corosync &&
+        host.corosync->config->settings != was.corosync->config->settings) {
+        world.violate("rollback", "corosync on " + host.label + " still runs the change");
+    }
+    // First into the partition, where they may complete a second quorum.
+    boot_members(session, shape_);
+    world.advance(kReactionTime);
+    for (Host& one : world.hosts) one.network = Network::Intact;
+    world.settle();
+    world.advance(kReactionTime);
+    result.ending = member_states(before_, world, shape_);
+    if (loss.kind != Loss::Kind::Off) return;
+    const std::string stranded = stranded_member(world);
+    if (!stranded.empty()) world.violate("rejoin", stranded + " did not rejoin after its boot");
 }
 
 /// A goal names only what the command adds. This also finds what an interruption has lost.

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/cluster_simulation/losses.h"
 #include "tests/cluster_simulation/use_cases.h"
 
 namespace cfsgate::clients::simulation {
@@ -15,6 +16,7 @@ struct ScenarioResult {
     std::size_t changes = 0;  ///< that the first run made or attempted
     bool succeeded = false;   ///< the first run
     std::string transcript;
+    std::string ending;  ///< after a loss: the members' state once everything is repaired
 };
 
 /// "fail", "fail-after", "interrupt", "kill", and "with-NAME" for each concurrent command.
@@ -26,9 +28,12 @@ public:
     /// None if the use case does not apply.
     static std::optional<Scenario> prepare(const Shape& shape, const UseCase& use_case);
 
-    /// `fault`: empty, or one of fault_names() and the change that it hits, such as "kill@7".
-    /// After a fault, the command is repeated unless it succeeded.
+    /// `fault`: empty, or one of fault_names() or losses() and the change that it hits, such as
+    /// "kill@7". After a fault other than a loss, the command is repeated unless it succeeded.
     ScenarioResult run(const std::string& fault) const;
+
+    std::vector<Loss> losses() const { return losses_of(shape_, case_); }
+    bool is_harmful() const { return case_.is_harmful; }
 
     void reintroduce(Sabotage sabotage) { sabotage_ = sabotage; }
 
@@ -36,6 +41,8 @@ private:
     Scenario(const Shape& shape, UseCase use_case, World world);
 
     void run_with_fault(Session& session, const std::string& fault, ScenarioResult& result) const;
+    void run_with_loss(Session& session, const Loss& loss, std::size_t change,
+                       ScenarioResult& result) const;
     void check_against_undisturbed_run(Session& session) const;
     void check_preview(World& world, const Outcome& real) const;
     void check_success(Session& session, const std::string& invariant) const;

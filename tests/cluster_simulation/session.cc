@@ -175,12 +175,24 @@ Status Session::change(Process& process, const std::string& what,
     const std::size_t number = changes++;
     const bool is_hit = fault && fault->change == number;
     note("@" + std::to_string(number) + " " + what + (is_hit ? "   <-- FAULT" : ""));
-    if (!is_hit) return effect();
+    const auto unless_off = [&] {
+        if (process.host.is_on) return effect();
+        process.is_killed = true;
+        throw Killed();
+    };
+    if (!is_hit) return unless_off();
     const Fault hit = *std::exchange(fault, std::nullopt);
     switch (hit.kind) {
         case FaultKind::FailAfter: CFSGATE_TRY(effect()); [[fallthrough]];
         case FaultKind::FailBefore: return fail(Errno::InputOutput, "injected failure");
-        case FaultKind::Concurrent: hit.concurrent(); return effect();
+        case FaultKind::Concurrent: hit.event(); return unless_off();
+        case FaultKind::Aborted: {
+            Status done = effect();
+            hit.event();
+            process.is_interrupted = true;
+            if (process.defers_signals) return done;
+            break;
+        }
         case FaultKind::Interrupt:
             process.is_interrupted = true;
             if (process.defers_signals) return effect();

@@ -19,13 +19,14 @@ enum class FaultKind : std::uint8_t {
     FailAfter,   ///< it takes effect, and is reported as failed
     Interrupt,   ///< SIGINT arrives during it
     Kill,        ///< SIGKILL arrives before it
-    Concurrent,  ///< another command runs before it
+    Concurrent,  ///< another command or a loss precedes it
+    Aborted,     ///< a loss follows it, and then SIGINT
 };
 
 struct Fault {
     FaultKind kind = FaultKind::Kill;
-    std::size_t change = 0;  ///< counted from 0, including the changes of nested commands
-    std::function<void()> concurrent = {};
+    std::size_t change = 0;            ///< counted from 0, including the changes of nested commands
+    std::function<void()> event = {};  ///< the other command or the loss
 };
 
 struct Outcome {

@@ -20,7 +20,8 @@ std::string configuration_of(const Shape& shape) {
     std::string text = "logging {\ndebug: off\nto_syslog: yes\n}\nnodelist {\n";
     for (std::size_t i = 0; i < shape.nodes; ++i) {
         text += "node {\nname: " + node_name(i) + "\nnodeid: " + std::to_string(i + 1) +
-                "\nquorum_votes: 1\nring0_addr: " + node_address(0, i) + "\n}\n";
+                "\nquorum_votes: " + std::to_string(shape.votes_of(i)) +
+                "\nring0_addr: " + node_address(0, i) + "\n}\n";
     }
     text += "}\nquorum {\nprovider: corosync_votequorum\n";
     if (shape.arbiter == Arbiter::TwoNode) text += "two_node: 1\n";
@@ -90,6 +91,13 @@ const World& world_with_certificates(std::size_t nodes) {
 bool is_possible(const Shape& shape) {
     if (shape.arbiter == Arbiter::TwoNode && shape.nodes != 2) return false;
     if (shape.nodes == 1 && (shape.has_qdevice() || shape.outage != Outage::None)) return false;
+    if (shape.heavy != Heavy::None) {
+        // Of the QDevice's algorithms, only lms accepts unequal votes.
+        const bool has_lms = shape.arbiter == Arbiter::QDevice && shape.nodes % 2 == 1;
+        return (shape.arbiter == Arbiter::None || has_lms) && shape.ha == HaMode::None &&
+               (shape.outage == Outage::None || shape.outage == Outage::OneNode) &&
+               shape.online() > 1;
+    }
     // One of two nodes has quorum only with help.
     const bool is_helped = shape.arbiter == Arbiter::TwoNode || shape.arbiter == Arbiter::QDevice;
     switch (shape.outage) {
@@ -118,9 +126,15 @@ std::string Shape::name() const {
     constexpr std::array kArbiters{"", "-twonode", "-qdevice", "-deadqdevice"};
     constexpr std::array kOutages{"", "-nossh", "-offline", "-noquorum", "-forced"};
     constexpr std::array kHaModes{"", "-ha", "-stopha"};
+    constexpr std::array kHeavy{"", "-heavy1", "-heavy2"};
     return std::to_string(nodes) + kArbiters.at(static_cast<std::size_t>(arbiter)) +
            kOutages.at(static_cast<std::size_t>(outage)) +
-           kHaModes.at(static_cast<std::size_t>(ha));
+           kHaModes.at(static_cast<std::size_t>(ha)) + kHeavy.at(static_cast<std::size_t>(heavy));
+}
+
+std::uint64_t Shape::votes_of(std::size_t index) const {
+    if (index + 1 != static_cast<std::size_t>(heavy)) return 1;
+    return has_qdevice() ? 2 * nodes - 1 : nodes;
 }
 
 std::size_t Shape::online() const {
@@ -138,6 +152,8 @@ std::vector<Shape> all_shapes() {
                  {Outage::None, Outage::NoSsh, Outage::OneNode, Outage::NoQuorum, Outage::Forced}) {
                 for (const HaMode ha : {HaMode::None, HaMode::Armed, HaMode::StopHa})
                     shapes.push_back({nodes, arbiter, outage, ha});
+                for (const Heavy heavy : {Heavy::First, Heavy::Second})
+                    shapes.push_back({nodes, arbiter, outage, HaMode::None, heavy});
             }
         }
     }

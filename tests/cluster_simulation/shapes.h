@@ -19,17 +19,21 @@ enum class Outage : std::uint8_t {
     Forced,    ///< the same with forced quorum
 };
 enum class HaMode : std::uint8_t { None, Armed, StopHa };
+/// The node that has more votes than all other nodes together.
+enum class Heavy : std::uint8_t { None, First, Second };
 
 struct Shape {
     std::size_t nodes = 1;
     Arbiter arbiter = Arbiter::None;  ///< a QDevice uses lms if the node count is odd
     Outage outage = Outage::None;
     HaMode ha = HaMode::None;
+    Heavy heavy = Heavy::None;
 
     /// Such as "2-qdevice-offline".
     std::string name() const;
     /// The first nodes are the ones that are powered on.
     std::size_t online() const;
+    std::uint64_t votes_of(std::size_t index) const;
     bool has_qdevice() const { return arbiter >= Arbiter::QDevice; }
 };
 

@@ -69,8 +69,10 @@ private:
 
     Status call(const std::string& line) const {
         Host& member = *CFSGATE_TRY(reach());
-        return session_.change(process_, member.label + ": " + line,
-                               [&] { return session_.run_nested(member, "cluster " + line); });
+        return session_.change(process_, member.label + ": " + line, [&]() -> Status {
+            CFSGATE_TRY(reach());  // the fault may have taken it away
+            return session_.run_nested(member, "cluster " + line);
+        });
     }
 
     Status add_unchecked(NewMember member) const {
@@ -139,7 +141,11 @@ public:
     void defer_signals() override { process_.defers_signals = true; }
     void allow_interruption(bool is_allowed) override { is_interruptible_ = is_allowed; }
     bool is_interrupted() override { return is_interruptible_ && process_.is_interrupted; }
-    void report(const std::string& line) override { std::puts(line.c_str()); }
+    void report(const std::string& line) override {
+        if (line == "rolling back: " + describe(RestoreConfiguration{}))
+            process_.session.world.begin_rollback();
+        std::puts(line.c_str());
+    }
 
 private:
     Process& process_;

@@ -65,10 +65,18 @@ public:
         return host.file(path);
     }
 
-    Result<CorosyncFiles> corosync_files(const std::string& key_path) override {
+    Result<CorosyncFiles> corosync_files(const std::string& key_path,
+                                         std::chrono::seconds) override {
         const Host& host = *CFSGATE_TRY(reach());
-        return CorosyncFiles{host.daemon ? host.tree.read("corosync.conf") : "", host.is_quorate,
-                             host.file(key_path), host.file(key_path + ".before")};
+        CorosyncFiles files{.quorate = host.is_quorate,
+                            .key = host.file(key_path),
+                            .previous_key = host.file(key_path + ".before")};
+        if (host.daemon) files.stored = host.tree.read("corosync.conf");
+        if (!host.corosync) return files;
+        files.running_version = host.corosync->config->version;
+        if (host.file(kConfFile) == host.corosync->config->text)
+            files.running = host.file(kConfFile);
+        return files;
     }
 
     Result<std::string> perform(const NodeOperation& operation) override {
@@ -81,7 +89,7 @@ public:
         host.unit = "cfsgated";
         host.has_corosync = true;
         host.has_key = self_.files.contains(kKeyFile);
-        host.file = own_configuration();
+        if (self_.files.contains(kConfFile)) host.file = self_.file(kConfFile);
         host.key_path = kKeyFile;
         if (host.has_key) host.key = self_.file(kKeyFile);
         host.is_leaving = std::ranges::any_of(self_.store_backups, [](const auto& backup) {
@@ -90,10 +98,7 @@ public:
         return host;
     }
 
-    std::optional<std::string> own_configuration() override {
-        if (!self_.files.contains(kConfFile)) return {};
-        return self_.file(kConfFile);
-    }
+    Result<std::string> own_configuration() override { return self_.file(kConfFile); }
 
     Result<DaemonStatus> daemon_status() override { return daemon_status_of(world_, self_); }
 
@@ -155,7 +160,7 @@ Result<Host*> reach_host(const Process& process, const Target& target) {
     for (const auto& [link, address] : target.addresses) addresses.push_back(address);
     if (addresses.empty()) addresses = resolve_on(process.host, target.name);
     for (Host& host : process.session.world.hosts) {
-        if (host.is_on && host.accepts_ssh &&
+        if (process.host.can_log_in_to(host) &&
             std::ranges::find_first_of(addresses, host.addresses) != addresses.end()) {
             return &host;
         }

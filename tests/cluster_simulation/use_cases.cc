@@ -18,7 +18,7 @@ constexpr const char* kGuestFile = "/qemu-server/100.conf";
 
 bool is_healthy(const Shape& shape) {
     return shape.outage == Outage::None && shape.arbiter != Arbiter::DeadQDevice &&
-           shape.ha != HaMode::Armed;
+           shape.ha != HaMode::Armed && shape.heavy == Heavy::None;
 }
 
 Goal has_setting(const std::string& text, bool wanted = true) {
@@ -268,6 +268,38 @@ void add_configuration_cases(const Shape& shape, std::vector<UseCase>& cases) {
     }
 }
 
+/// The changes whose rollback can need the votes of the previous configuration.
+void add_rollback_cases(const Shape& shape, std::vector<UseCase>& cases) {
+    if (shape.heavy != Heavy::None) {
+        const std::size_t heavy = shape.heavy == Heavy::First ? 0 : 1;
+        cases.push_back(
+            {"votes-equal", "cluster votes " + node_name(heavy) + " 1", has_votes(heavy, 1), true});
+    }
+    const bool has_quorum = shape.outage == Outage::None || shape.outage == Outage::OneNode;
+    if (shape.online() < 2 || shape.ha != HaMode::None || !has_quorum) return;
+    const auto add = [&](const std::string& name, const std::string& votes) {
+        const auto write_edit = [=](Session& session) {
+            std::string text = cluster_config(session.world).text;
+            text.insert(text.find("  token_coefficient"),
+                        std::string("  ") + kIsolatingSetting + "\n");
+            if (!votes.empty()) text.replace(text.find(votes), votes.size(), "quorum_votes: 1");
+            session.world.hosts[0].files["/root/edited"] = text;
+            return true;
+        };
+        cases.push_back({.name = name,
+                         .line = "cluster edit --file /root/edited",
+                         .is_done = has_setting(kIsolatingSetting),
+                         .prepare = write_edit,
+                         .may_lose_quorum = true,
+                         .is_harmful = true});
+    };
+    add("bad-edit", "");
+    if (shape.heavy != Heavy::None) {
+        add("bad-edit-of-votes",
+            "quorum_votes: " + std::to_string(std::max(shape.votes_of(0), shape.votes_of(1))));
+    }
+}
+
 void add_identity_cases(const Shape& shape, std::vector<UseCase>& cases) {
     const bool works = is_healthy(shape);
     cases.push_back({"rekey", "cluster rekey", has_new_file(kKeyFile), works});
@@ -300,6 +332,7 @@ std::vector<UseCase> use_cases(const Shape& shape) {
     if (shape.online() < shape.nodes) add_outage_cases(shape, cases);
     if (shape.outage == Outage::OneNode) add_return_cases(shape, cases);
     add_configuration_cases(shape, cases);
+    add_rollback_cases(shape, cases);
     add_identity_cases(shape, cases);
     if (shape.ha != HaMode::StopHa) return cases;
     std::erase_if(cases, [](const UseCase& one) { return !accepts_option(one.line, "stop-ha"); });

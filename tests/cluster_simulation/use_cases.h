@@ -25,6 +25,8 @@ struct UseCase {
     std::function<bool(Session&)> prepare = {};
     std::optional<std::size_t> departing = {};  ///< the host that leaves the cluster
     bool may_lose_quorum = false;
+    /// The change does not work, so the command must roll it back instead of reaching `is_done`.
+    bool is_harmful = false;
 };
 
 /// Those that apply to the shape.

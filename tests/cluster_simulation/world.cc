@@ -18,6 +18,7 @@ std::optional<RingConfig> read_ring_config(const std::string& text) {
     if (!root) return {};
     RingConfig config;
     config.text = text;
+    config.isolates = text.find(kIsolatingSetting) != std::string::npos;
     config.version = root->section("totem").number("config_version", 0);
     for (const ConfSection& node : root->section("nodelist").sections) {
         RingConfig::Member member{
@@ -66,7 +67,8 @@ bool qdevice_exits(const RingConfig& config) {
 
 bool deserves_qdevice_vote(const Host& host, std::size_t ring_size) {
     const RingConfig& config = *host.corosync->config;
-    if (!host.runs_qdevice || config.algorithm.empty()) return false;
+    if (!host.runs_qdevice || config.algorithm.empty() || host.network == Network::Cut)
+        return false;
     return config.algorithm == "lms" || 2 * ring_size >= config.members.size();
 }
 
@@ -84,6 +86,17 @@ bool has_quorum(const Host& host, const std::vector<Host*>& ring) {
     if (config.two_node && ring.size() <= 2 && !host.corosync->expected_votes)
         return present > 0 && !host.corosync->waits_for_all;
     return present > std::max(expected, present) / 2;
+}
+
+/// Whether a side that runs the text of a rollback has quorum beside another side. Forced quorum
+/// allows that, and so does two_node on both sides.
+bool is_split_by_rollback(const World& world, const Host& one, const Host& other) {
+    if (!one.is_quorate || !other.is_quorate || one.partition == other.partition) return false;
+    const Corosync& first = *one.corosync;
+    const Corosync& second = *other.corosync;
+    return first.config->version > world.version_before_rollback.value_or(UINT64_MAX) &&
+           !first.expected_votes && !second.expected_votes &&
+           !(first.config->two_node && second.config->two_node);
 }
 
 /// The daemon copies the cluster's corosync.conf to its host, unless the host's is newer.
@@ -158,6 +171,11 @@ std::string Host::file(const std::string& path) const {
     return found == files.end() ? "" : found->second;
 }
 
+bool Host::can_log_in_to(const Host& other) const {
+    return is_on && other.is_on && other.accepts_ssh &&
+           (network == Network::Cut) == (other.network == Network::Cut);
+}
+
 const RingConfig::Member* Host::entry_in(const RingConfig& config) const {
     for (const RingConfig::Member& member : config.members) {
         for (const auto& [link, address] : member.links) {
@@ -170,6 +188,8 @@ const RingConfig::Member* Host::entry_in(const RingConfig& config) const {
 std::set<unsigned> links_between(const Host& one, const Host& other) {
     std::set<unsigned> links;
     if (!one.corosync || !other.corosync || one.corosync->key != other.corosync->key) return links;
+    if (one.network != other.network) return links;
+    if (one.corosync->config->isolates || other.corosync->config->isolates) return links;
     const RingConfig::Member* const there = one.corosync->config->find(other.corosync->id);
     const RingConfig::Member* const here = other.corosync->config->find(one.corosync->id);
     if (there == nullptr || here == nullptr) return links;
@@ -189,6 +209,15 @@ std::vector<std::string> resolve_on(const Host& host, const std::string& name) {
         if (entry == name) return {address};
     }
     return {};
+}
+
+void World::begin_rollback() {
+    if (version_before_rollback) return;
+    version_before_rollback = 0;
+    for (const Host& host : hosts) {
+        version_before_rollback =
+            std::max(version_before_rollback, config_version_of(host.file(kConfFile)));
+    }
 }
 
 void World::violate(const std::string& invariant, const std::string& detail) {
@@ -231,6 +260,10 @@ void World::settle() {
             violate("quorum", host.label + " lost quorum");
     }
     for (Host& host : hosts) {
+        for (const Host& other : hosts) {
+            if (is_split_by_rollback(*this, host, other))
+                violate("split", host.label + " and " + other.label + " have quorum separately");
+        }
         if (!host.is_in_sync()) continue;
         for (const Host* other : ring_of(host)) {
             if (other->is_in_sync() && other->tree.version > host.tree.version)

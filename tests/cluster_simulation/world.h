@@ -24,6 +24,9 @@ inline constexpr const char* kQnetdAddress = "10.0.0.99";
 /// The only certificate that the QNetd server accepts.
 inline constexpr const char* kSignedCertificate = "signed by qnetd";
 
+/// Stands for any setting that corosync accepts, and with which it reaches no other node.
+inline constexpr const char* kIsolatingSetting = "token: 4321";
+
 /// What corosync reads from a corosync.conf.
 struct RingConfig {
     struct Member {
@@ -38,6 +41,7 @@ struct RingConfig {
     std::uint64_t version = 0;
     std::vector<Member> members;
     bool two_node = false;
+    bool isolates = false;  ///< it has kIsolatingSetting
     std::string algorithm;  ///< of the QDevice; empty: none
     std::uint64_t device_votes = 0;
 
@@ -72,12 +76,20 @@ struct Daemon {
     std::optional<Duration> reload_at = {};
 };
 
+/// corosync connects only hosts with the same value.
+enum class Network : std::uint8_t {
+    Intact,
+    Muted,  ///< other traffic passes
+    Cut,    ///< no traffic passes, also to the QNetd server
+};
+
 struct Host {
     std::string label;  ///< its first name, for reports
     std::string name;
     std::vector<std::string> addresses;
     bool is_on = true;
     bool accepts_ssh = true;
+    Network network = Network::Intact;
     std::map<std::string, std::string> files;
     std::optional<Corosync> corosync;
     std::optional<Daemon> daemon;
@@ -100,6 +112,7 @@ struct Host {
     std::string file(const std::string& path) const;
     bool is_in_sync() const { return daemon && daemon->is_clustered && is_quorate; }
     bool can_write_tree() const { return daemon && (!daemon->is_clustered || is_quorate); }
+    bool can_log_in_to(const Host& other) const;
     /// The entry with one of this host's addresses; null if there is none.
     const RingConfig::Member* entry_in(const RingConfig& config) const;
 };
@@ -115,12 +128,15 @@ struct World {
     bool is_qnetd_up = true;
     Duration now{0};
     std::uint64_t keys_made = 0;
+    /// The highest config version on any host when the first rollback of corosync.conf began.
+    std::optional<std::uint64_t> version_before_rollback;
     std::vector<Violation> violations;  ///< the first one of each invariant
 
     /// Recomputes membership and quorum, synchronizes the daemons, and checks the invariants that
     /// hold at all times.
     void settle();
     void advance(Duration duration);
+    void begin_rollback();
     void violate(const std::string& invariant, const std::string& detail);
 
     /// The hosts in the same corosync membership, `host` included; none if its corosync is stopped.

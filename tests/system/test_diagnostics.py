@@ -108,11 +108,18 @@ def test_doctor_fix_does_not_wait_in_vain():
         second.exec("systemctl", "stop", "corosync", check=True)
         cluster.wait_for(lambda: not machines.status(second)["quorate"], 30, "n2 has no quorum")
         local.write_text(good.replace(f"config_version: {version}", "config_version: 1"))
+        keys = pathlib.Path(first.root + "/etc/home/.ssh/authorized_keys")
+        authorized = keys.read_text()
+        keys.write_text("")
         failed = second.cfsgate("doctor", "--fix", check=False)
         assert failed.returncode == 1
-        assert f"config version 1 is older than version {version} on n1" in failed.stdout
+        assert "corosync has exited" in failed.stdout and "cannot be checked (n1:" in failed.stdout
+        keys.write_text(authorized)
+        second.cfsgate("doctor", "--fix")
+        assert local.read_text() == good
 
-        local.write_text(good)
+        second.exec("systemctl", "stop", "corosync", check=True)
+        cluster.wait_for(lambda: not machines.status(second)["quorate"], 30, "n2 has no quorum")
         first.kill()
         for number in (signal.SIGINT, signal.SIGTERM):
             printed = machines.run_until(second, number, "wait until this node has quorum",

@@ -307,6 +307,7 @@ cfsgate_test(clients_test PROGRAM clients
     clients/cluster/join_routes_test.cc
     clients/cluster/node_setup_test.cc
     clients/cluster/ssh_keys_test.cc
+    clients/cluster/survey_test.cc
     clients/cluster/token_join_endpoint_test.cc
     clients/cluster/rename_node_test.cc
     clients/cluster/witness_test.cc

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "clients/cluster/executor/member_survey.h"
 #include "clients/cluster/executor/reconfiguration.h"
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/formats/saved_qdevice.h"
@@ -20,6 +21,8 @@ constexpr std::chrono::milliseconds kPollInterval{100};
 constexpr std::chrono::seconds kMembershipTimeout{120};
 constexpr std::chrono::seconds kOthersTimeout{60};
 constexpr std::chrono::seconds kExitCheckInterval{2};
+/// A corosync that has just started needs a few seconds to bring up its links to a running member.
+constexpr std::chrono::seconds kFirstContactTime{20};
 constexpr std::chrono::seconds kQDeviceVoteTimeout{60};
 /// corosync-qdevice rereads its settings after a reload, and the daemon polls the votes every second.
 constexpr std::chrono::seconds kQDeviceReactionTime{3};
@@ -95,55 +98,55 @@ Status await_earlier_votes(Environment& environment, const AwaitDevice& await) {
                            "corosync-qdevice; systemctl restart corosync-qdevice"));
 }
 
-/// The newest config version that is known to be in use, and where; 0 if there is none.
-std::pair<std::uint64_t, std::string> newest_known_version(Environment& environment,
-                                                           const std::string& self,
-                                                           const std::string& own) {
-    std::vector<ListedNode> others = members_in(own);
-    std::erase_if(others, [&](const ListedNode& member) { return member.name == self; });
-    std::vector<std::pair<std::uint64_t, std::string>> versions(others.size());
-    environment.run_parallel(others.size(), [&](std::size_t i) {
-        const auto ring = environment.remote(Target::member(others[i]))->ring_status();
-        if (ring) versions[i] = {ring->config_version, "on " + others[i].name};
-    });
-    const std::string stored = environment.local().tree().read("corosync.conf").value_or("");
-    versions.emplace_back(config_version_of(stored).value_or(0), "in /etc/pve");
-    return std::ranges::max(versions, {}, [](const auto& one) { return one.first; });
-}
-
 /// corosync exits when it meets a member with a higher config version.
-std::string explain_corosync_exit(Environment& environment, const std::string& self) {
-    const std::string own = environment.local().own_configuration().value_or("");
+Result<std::string> explain_corosync_exit(Environment& environment, const std::string& self) {
+    const std::string own = CFSGATE_TRY(environment.local().own_configuration());
     const std::uint64_t version = config_version_of(own).value_or(0);
-    const auto [newest, place] = newest_known_version(environment, self, own);
-    const std::string remedy =
-        "run 'cfsgate cluster join HOST' with an online member. If no member has quorum, copy "
-        "/etc/corosync/corosync.conf from the one with the newest version, and run "
-        "'cfsgate doctor --fix' here";
-    if (newest > version) {
+    const Survey survey = survey_members(environment, other_members_in(own, self));
+    const auto found = newest_first(self, own, survey);
+    const std::string join =
+        "run 'cfsgate cluster join HOST' with an online member. If no member has quorum, ";
+    const std::string copy = "copy /etc/corosync/corosync.conf from that member, and ";
+    const std::string fix = "run 'cfsgate doctor --fix' here";
+    if (!found.empty() && found.front().version > version) {
+        const SurveyedConfiguration& newest = found.front();
         return "corosync has exited, and its config version " + std::to_string(version) +
-               " is older than version " + std::to_string(newest) + " " + place + "; " + remedy;
+               " is older than version " + std::to_string(newest.version) + " on " +
+               newest.member->name + "; " + join + (newest.text.empty() ? copy : "") + fix;
     }
-    return "corosync has exited; see 'journalctl -u corosync'. If the cluster has a newer config "
-           "version than " +
-           std::to_string(version) + ", " + remedy;
+    const std::string exited = "corosync has exited; see 'journalctl -u corosync'";
+    const std::vector<std::string> failures = survey_failures(survey);
+    if (failures.empty()) return exited;
+    return exited + ". If a member that cannot be checked (" + joined(failures, "; ") +
+           ") has a newer config version than " + std::to_string(version) + ", " + join + copy +
+           fix;
 }
 
-Status await_membership(Environment& environment, std::uint64_t version) {
+Status await_membership(Environment& environment, const AwaitMember& await) {
     LocalNode& local = environment.local();
     CommandClock& clock = environment.clock();
     auto next_check = clock.elapsed() + kExitCheckInterval;
+    std::optional<std::chrono::milliseconds> quorate_since;
     std::optional<std::string> exited_on;
     const auto obstacle = [&]() -> std::string {
         const auto status = local.daemon_status();
         if (!status) return status.error().detail;
         if (!status->member) return "the daemon is in local mode";
-        if (status->in_sync && status->ring.config_version < version)
-            return "an offline member runs the newer config version " + std::to_string(version);
-        if (status->in_sync) return "";
+        if (status->in_sync && status->ring.config_version < await.version)
+            return "an offline member runs the newer config version " +
+                   std::to_string(await.version);
+        if (status->in_sync) {
+            if (!quorate_since) quorate_since = clock.elapsed();
+            // corosync compares the versions only when it first meets another node.
+            const bool may_exit = await.has_unchecked_member && status->online.size() < 2 &&
+                                  clock.elapsed() < *quorate_since + kFirstContactTime;
+            return may_exit ? "no other member has joined" : "";
+        }
         if (status->is_disconnected && clock.elapsed() >= next_check) {
             next_check = clock.elapsed() + kExitCheckInterval;
-            if (local.inspect().value_or(NodeFacts()).corosync == Health::Down) {
+            const auto facts = local.inspect();
+            if (!facts) return "cannot check whether corosync runs: " + facts.error().detail;
+            if (facts->corosync == Health::Down) {
                 exited_on = status->node;
                 return "";
             }
@@ -153,23 +156,14 @@ Status await_membership(Environment& environment, std::uint64_t version) {
     };
     const std::string missing =
         CFSGATE_TRY(wait_or_interrupt(environment, kMembershipTimeout, obstacle));
-    if (exited_on) return fail(Errno::InputOutput, explain_corosync_exit(environment, *exited_on));
+    if (exited_on) {
+        const auto text = explain_corosync_exit(environment, *exited_on);
+        return fail(Errno::InputOutput,
+                    text ? *text : "corosync has exited: " + text.error().detail);
+    }
     if (missing.empty()) return {};
     return fail(Errno::TimedOut, missing + "; check that UDP ports 5405 to 5412 are open " +
                                      "between all nodes in both directions");
-}
-
-Status await_others(Environment& environment, const std::vector<std::string>& others) {
-    if (others.empty()) return {};
-    const auto offline = [&] {
-        const auto status = environment.local().daemon_status().value_or(DaemonStatus());
-        std::vector<std::string> names = others;
-        std::erase_if(names, [&](const auto& name) { return contains(status.online, name); });
-        return joined(names);
-    };
-    const std::string left = CFSGATE_TRY(wait_or_interrupt(environment, kOthersTimeout, offline));
-    if (left.empty()) return {};
-    return fail(Errno::TimedOut, left + " did not join; run 'cfsgate doctor' there");
 }
 
 MemberIdentity identity_of(const NewMember& member) {
@@ -199,8 +193,9 @@ struct ActionRunner::Procedures {
     }
 
     Status operator()(const AwaitMember& await) const {
-        CFSGATE_TRY(await_membership(environment, await.version));
-        return await_others(environment, await.others);
+        CFSGATE_TRY(await_membership(environment, await));
+        return await_online(environment, await.others, kOthersTimeout,
+                            " did not join; run 'cfsgate doctor' there");
     }
 
     Status operator()(const IssueQDeviceCertificate& issue) const {
@@ -305,6 +300,20 @@ Result<std::string> wait_or_interrupt(Environment& environment, std::chrono::sec
     return fail(Errno::Interrupted, "interrupted while waiting");
 }
 
+Status await_online(Environment& environment, const std::vector<std::string>& members,
+                    std::chrono::seconds limit, const std::string& complaint) {
+    if (members.empty()) return {};
+    const std::string left = CFSGATE_TRY(wait_or_interrupt(environment, limit, [&] {
+        const auto status = environment.local().daemon_status();
+        if (!status) return status.error().detail;
+        std::vector<std::string> names = members;
+        std::erase_if(names, [&](const auto& name) { return contains(status->online, name); });
+        return names.empty() ? std::string() : joined(names) + complaint;
+    }));
+    if (left.empty()) return {};
+    return fail(Errno::TimedOut, left);
+}
+
 std::string outdated_member(Environment& environment, const DaemonStatus& status,
                             std::uint64_t version, std::uint64_t tolerated) {
     const auto is_current = [&](std::uint64_t loaded) {
@@ -320,7 +329,9 @@ std::string outdated_member(Environment& environment, const DaemonStatus& status
     for (const auto& [node, announced] : local.announced_versions()) {
         if (!contains(status.online, node) || is_current(announced)) continue;
         // The announcement is stale if the node has since reverted to pmxcfs.
-        const auto members = members_in(local.tree().read("corosync.conf").value_or(""));
+        const auto stored = local.tree().read("corosync.conf");
+        if (!stored) return "cannot read corosync.conf: " + stored.error().detail;
+        const auto members = members_in(*stored);
         const ListedNode* const member = find_member(members, node);
         if (member != nullptr && node != status.node) {
             const auto ring = environment.remote(Target::member(*member))->ring_status();

@@ -7,6 +7,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "clients/cluster/executor/environment.h"
 #include "clients/cluster/model/action.h"
@@ -38,6 +39,11 @@ std::string wait_until(CommandClock& clock, std::chrono::seconds limit,
 /// Like wait_until(). Errors: Interrupted.
 Result<std::string> wait_or_interrupt(Environment& environment, std::chrono::seconds limit,
                                       const std::function<std::string()>& missing);
+
+/// Waits until these members are online. Errors: Interrupted; TimedOut, with the daemon's error, or
+/// with the names of the offline members followed by `complaint`.
+Status await_online(Environment& environment, const std::vector<std::string>& members,
+                    std::chrono::seconds limit, const std::string& complaint);
 
 /// Describes an online member whose corosync has loaded neither `version` or later, nor
 /// `tolerated`; empty if there is none.

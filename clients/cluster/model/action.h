@@ -46,7 +46,7 @@ struct RepairConfiguration {
     std::string text;
 };
 /// Distributes an earlier corosync.conf with a new version. Partitioned members receive it over SSH.
-/// Without quorum, it changes nothing unless can_restore_without() allows it.
+/// Without quorum, it changes nothing unless can_restore_without_quorum() allows it.
 struct RestoreConfiguration {
     std::string text;
     std::vector<Target> others;  ///< the members that were online
@@ -76,6 +76,8 @@ struct AwaitMember {
     /// A config version that another member runs. With an older one, quorum lasts only until
     /// corosync meets that member and exits.
     std::uint64_t version = 0;
+    /// A member's version is unknown. If this node has quorum alone, it waits a while to meet one.
+    bool has_unchecked_member = false;
 };
 
 /// Has the target, a QNetd server, issue a certificate, and installs it on this node.

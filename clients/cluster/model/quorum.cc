@@ -49,14 +49,4 @@ bool has_forced_quorum(const ClusterState& state) {
     return state.quorate && !count_votes(state).is_quorate;
 }
 
-bool can_restore_without(const ClusterState& restored, const std::vector<std::string>& lost,
-                         const std::string& current) {
-    if (lost.empty()) return true;
-    ClusterState rest;
-    rest.configuration = current;
-    rest.qdevice_votes = !restored.qdevice_votes;  // it votes for one partition only
-    for (const std::string& name : lost) rest.nodes[name].corosync = Health::Up;
-    return count_votes(restored).is_quorate && !count_votes(rest).is_quorate;
-}
-
 }  // namespace cfsgate::clients

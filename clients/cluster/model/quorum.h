@@ -24,10 +24,4 @@ VoteCount count_votes(const ClusterState& state);
 /// Whether this node is quorate although the votes present do not suffice.
 bool has_forced_quorum(const ClusterState& state);
 
-/// Whether the connected nodes may return to `restored.configuration` outside the cluster file
-/// system, while the `lost` members keep `current`. They must regain quorum by it, or the lost members
-/// could never fetch it. The lost members must have no quorum, or the cluster would split.
-bool can_restore_without(const ClusterState& restored, const std::vector<std::string>& lost,
-                         const std::string& current);
-
 }  // namespace cfsgate::clients

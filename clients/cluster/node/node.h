@@ -3,10 +3,10 @@
 // SSH (ssh_node.h), and the simulator's nodes. No method polls or sleeps; the executor does that.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,6 +14,7 @@
 #include "clients/cluster/formats/guests.h"
 #include "clients/cluster/model/cluster_state.h"
 #include "clients/cluster/model/operations.h"
+#include "clients/cluster/model/survey.h"
 #include "clients/cluster/node/tree_files.h"
 #include "store/base/result.h"
 #include "store/tree/memory_tree.h"
@@ -24,14 +25,6 @@ namespace cfsgate::clients {
 struct RingStatus {
     std::uint64_t config_version = 0;
     std::map<unsigned, std::size_t> connected;  ///< by link: the number of other nodes it reaches
-};
-
-/// What a member offers to a node that was offline.
-struct CorosyncFiles {
-    std::string configuration;  ///< from its cluster file system; empty: none
-    bool quorate = false;
-    std::string key;           ///< empty: unreadable
-    std::string previous_key;  ///< set during a key rotation
 };
 
 /// Errors: the cause as the host or SSH reports it, on one line. An unreachable host is an error of
@@ -47,8 +40,9 @@ public:
     virtual Result<ConfigurationTest> test_configuration(const std::string& text) = 0;
     /// Errors: NotFound.
     virtual Result<std::string> read_file(const std::string& path) = 0;
-    /// Returns within a few seconds.
-    virtual Result<CorosyncFiles> corosync_files(const std::string& key_path) = 0;
+    /// Reads no keys if `key_path` is empty. Another host has `limit` to answer.
+    virtual Result<CorosyncFiles> corosync_files(const std::string& key_path,
+                                                 std::chrono::seconds limit) = 0;
 
     /// Returns the operation's product, which is empty for most. Errors: also NotSupported, for an
     /// operation that only the local node performs.
@@ -82,8 +76,8 @@ class LocalNode : public Node {
 public:
     /// `name` is the host name, which can differ from the daemon's. `addresses` is left empty.
     virtual LocalHost installation() = 0;
-    /// This host's corosync.conf, outside the cluster file system.
-    virtual std::optional<std::string> own_configuration() = 0;
+    /// This host's corosync.conf, outside the cluster file system; empty if it is missing.
+    virtual Result<std::string> own_configuration() = 0;
     /// Errors: the daemon does not respond.
     virtual Result<DaemonStatus> daemon_status() = 0;
     /// For each member of this node's partition, by name, as votequorum reports it.

@@ -7,8 +7,10 @@
 #include <string_view>
 #include <utility>
 
+#include "clients/cluster/formats/cmap_dump.h"
 #include "clients/cluster/node/host_operations.h"
 #include "clients/host/corosync_settings.h"
+#include "clients/terminal/output.h"
 #include "store/base/base64.h"
 #include "store/base/default_paths.h"
 #include "store/base/numbers.h"
@@ -20,7 +22,6 @@ namespace {
 /// Long enough for a nested cluster command, which may wait for a lock.
 constexpr std::chrono::seconds kRemoteOperationTimeout{300};
 constexpr std::chrono::seconds kRemoteQueryTimeout{30};
-constexpr std::chrono::seconds kRemoteBootTimeout{4};
 constexpr int kRemoteFileMissing = 44;
 /// Precedes the output of every script, because root's shell may print something when it starts.
 constexpr std::string_view kOutputMark = "cfsgate-output:";
@@ -121,17 +122,25 @@ public:
 
     Result<std::string> read_file(const std::string& path) override { return read(path); }
 
-    Result<CorosyncFiles> corosync_files(const std::string& key_path) override {
+    Result<CorosyncFiles> corosync_files(const std::string& key_path,
+                                         std::chrono::seconds limit) override {
         const auto encoded = [](const std::string& name, const std::string& path) {
             return "echo " + name + " $(base64 -w0 " + quoted(path) + " 2>/dev/null)\n";
         };
-        const std::string script =
+        std::string script =
             "corosync-quorumtool -s >/dev/null 2>&1 && echo quorate\n" +
-            encoded("configuration", std::string(default_paths::kMountPoint) + "/corosync.conf") +
-            encoded("key", key_path) + encoded("previous", key_path + ".before");
-        const ScriptAnswer answer(CFSGATE_TRY(query(script, kRemoteBootTimeout)));
+            encoded("stored", std::string(default_paths::kMountPoint) + "/corosync.conf") +
+            encoded("own", default_paths::kCorosyncConf) + "echo loaded $(" +
+            joined(cmap_dump_command(), " ") + " 2>/dev/null | base64 -w0)\n";
+        if (!key_path.empty())
+            script += encoded("key", key_path) + encoded("previous", key_path + ".before");
+        const ScriptAnswer answer(CFSGATE_TRY(query(script, limit)));
+        const std::string own = CFSGATE_TRY(answer.decoded("own"));
+        const std::string loaded = CFSGATE_TRY(answer.decoded("loaded"));
         CorosyncFiles files;
-        files.configuration = CFSGATE_TRY(answer.decoded("configuration"));
+        files.stored = CFSGATE_TRY(answer.decoded("stored"));
+        if (is_loaded(own, loaded)) files.running = own;
+        files.running_version = config_version_in_dump(loaded);
         files.quorate = answer.has("quorate");
         files.key = CFSGATE_TRY(answer.decoded("key"));
         files.previous_key = CFSGATE_TRY(answer.decoded("previous"));

@@ -13,6 +13,7 @@
 #include <system_error>
 #include <utility>
 
+#include "clients/cluster/formats/cmap_dump.h"
 #include "clients/cluster/node/guest_files.h"
 #include "clients/cluster/node/host_operations.h"
 #include "clients/cluster/node/lock.h"
@@ -104,10 +105,19 @@ public:
     }
 
     Result<std::string> read_file(const std::string& path) override { return read(path); }
-    Result<CorosyncFiles> corosync_files(const std::string& key_path) override {
-        return CorosyncFiles{tree().read("corosync.conf").value_or(""),
-                             daemon_status().value_or(DaemonStatus()).quorate,
-                             read(key_path).value_or(""), read(key_path + ".before").value_or("")};
+    Result<CorosyncFiles> corosync_files(const std::string& key_path,
+                                         std::chrono::seconds limit) override {
+        const std::string own = CFSGATE_TRY(own_configuration());
+        const std::string loaded = CFSGATE_TRY(read_program(cmap_dump_command(), limit)).output;
+        CorosyncFiles files;
+        files.stored = CFSGATE_TRY(tree().read("corosync.conf"));
+        if (is_loaded(own, loaded)) files.running = own;
+        files.running_version = config_version_in_dump(loaded);
+        files.quorate = CFSGATE_TRY(daemon_status()).quorate;
+        if (key_path.empty()) return files;
+        files.key = CFSGATE_TRY(read(key_path));
+        if (auto previous = read(key_path + ".before")) files.previous_key = std::move(*previous);
+        return files;
     }
 
     Result<std::string> perform(const NodeOperation& operation) override {
@@ -138,7 +148,7 @@ public:
         if (!unit) host.unit_error = unit.error().detail;
         host.has_corosync = has_program("corosync");
         host.has_key = exists(kRingKey);
-        host.file = own_configuration();
+        if (auto text = read_own_file()) host.file = std::move(*text);
         host.key_path =
             corosync_settings(parse_corosync_conf(host.file.value_or("")).value_or(ConfSection()))
                 .key_file;
@@ -153,9 +163,9 @@ public:
         }
         return host;
     }
-    std::optional<std::string> own_configuration() override {
-        auto text = read_small_file(arguments_.text(kCorosyncConf), limits::kFileBytesMax);
-        return text ? std::optional(std::move(*text)) : std::nullopt;
+    Result<std::string> own_configuration() override {
+        auto text = read_own_file();
+        return !text && text.error().code == Errno::NotFound ? std::string() : text;
     }
     Result<DaemonStatus> daemon_status() override { return summarize(CFSGATE_TRY(status())); }
 
@@ -234,6 +244,10 @@ private:
     }
     /// Remembered, because a stopped unit that is not enabled cannot be found again.
     Systemd& systemd() override { return systemd_; }
+
+    Result<std::string> read_own_file() const {
+        return read_small_file(arguments_.text(kCorosyncConf), limits::kFileBytesMax);
+    }
 
     Result<responses::Status> status() const {
         StatusAnswer answer = ask_status(arguments_.control);

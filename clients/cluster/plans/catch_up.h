@@ -4,26 +4,22 @@
 #pragma once
 
 #include <string>
-#include <vector>
 
 #include "clients/cluster/model/cluster_state.h"
 #include "clients/cluster/model/plan.h"
+#include "clients/cluster/model/survey.h"
 
 namespace cfsgate::clients {
 
-/// The files that corosync on a host reads at its start.
+/// The files that corosync on this host reads at its start.
 struct RingFiles {
-    std::string host;
     std::string configuration;
     std::string key;  ///< empty: not known
 };
-/// `others`: of members that answer, with the tree's corosync.conf, and with their key if their ring has quorum. Others may
-/// have missed its last change themselves. A member with two keys is there twice: it has begun to use another one.
-Plan plan_catch_up(const std::string& name, const RingFiles& own,
-                   const std::vector<RingFiles>& others);
+/// Takes the newest corosync.conf that may be copied. Only members with quorum are trusted to have the authkey.
+Plan plan_catch_up(const std::string& name, const RingFiles& own, const Survey& survey);
 /// Whether this node was on the list, and a newer one lacks it. A list that never had this name may have the node under
 /// another one.
-bool is_removed(const std::string& name, const RingFiles& own,
-                const std::vector<RingFiles>& others);
+bool is_removed(const std::string& name, const RingFiles& own, const Survey& survey);
 
 }  // namespace cfsgate::clients

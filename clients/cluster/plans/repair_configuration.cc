@@ -47,19 +47,32 @@ std::uint64_t newest_version(const ClusterState& state,
                              const std::vector<SavedConfiguration>& saved) {
     std::uint64_t newest = config_version_of(state.configuration.value_or("")).value_or(0);
     for (const SavedConfiguration& one : saved) {
+        if (one.is_of_member) continue;  // an older text must not overtake theirs
         newest = std::max(newest, config_version_of(one.text).value_or(0));
     }
     return newest;
 }
 
-/// The newest version that corosync runs on another inspected node; 0 if there is none.
-std::uint64_t newest_version_of_others(const ClusterState& state) {
-    std::uint64_t newest = 0;
-    for (const auto& [name, node] : state.nodes) {
-        if (name != state.local.name && node.facts)
-            newest = std::max(newest, node.facts->config_version);
-    }
-    return newest;
+/// The newest version that corosync runs on another member; 0 if there is none.
+std::uint64_t newest_running_version(const std::vector<SurveyedConfiguration>& surveyed) {
+    const auto found = std::ranges::find_if(surveyed, &SurveyedConfiguration::is_running);
+    return found == surveyed.end() ? 0 : found->version;
+}
+
+/// What /etc/pve will have after the state sync, as far as `text` is known to supersede it.
+std::string text_to_replace(const std::string& stored, const std::string& text,
+                            const std::vector<SurveyedConfiguration>& surveyed) {
+    const auto newest = std::ranges::find(surveyed, false, &SurveyedConfiguration::is_running);
+    if (newest == surveyed.end() || newest->version <= config_version_of(stored)) return stored;
+    const auto is_run = [&](const auto& one) { return one.is_running && one.text == text; };
+    const bool is_superseded =
+        newest->version < config_version_of(text) && std::ranges::any_of(surveyed, is_run);
+    return is_superseded || newest->text == text ? newest->text : stored;
+}
+
+std::string unchecked_text(const SurveyedMember& member) {
+    return "cannot check " + member.name + " over SSH at " + member.address + " (" +
+           member.files.error().detail + ")";
 }
 
 using NumberedNodes = std::set<std::pair<std::uint32_t, std::string>>;
@@ -172,7 +185,38 @@ std::string remaining_fault(const ClusterState& state, const std::vector<SavedCo
     return state.config_applied ? "" : state.why_not_applied + "; " + kReloadOrRestart;
 }
 
-Plan plan_while_it_runs(const ClusterState& state, const std::vector<SavedConfiguration>& saved) {
+/// Names the members whose version this node's daemon cannot confirm.
+void report_surveyed_members(const ClusterState& state, const Survey& survey, bool is_repaired,
+                             Plan& plan) {
+    const std::uint64_t version = state.own_facts().config_version;
+    for (const SurveyedMember& member : survey) {
+        const bool is_online = state.is_online(member.name);
+        const std::uint64_t running = member.files ? member.files->running_version : 0;
+        if (!is_online) {
+            plan.unresolved.push_back(
+                (member.files ? member.name + " is offline"
+                              : unchecked_text(member) + ", and it is offline") +
+                "; if its corosync does not start, run 'cfsgate doctor --fix' there");
+        } else if (running == 0) {
+            plan.done =
+                "corosync is running, and the members that could be checked have loaded the same "
+                "corosync.conf";
+            plan.unresolved.push_back((member.files
+                                           ? "cannot read the config version of " + member.name
+                                           : unchecked_text(member)) +
+                                      "; run 'corosync-cmapctl -g totem.config_version' there");
+        }
+        const bool differs = running > version || (is_online && running != 0 && running < version);
+        if (!differs || is_repaired || !plan.shortfall.empty()) continue;
+        plan.shortfall = "corosync on " + member.name + " runs config version " +
+                         std::to_string(running) + ", and this node runs " +
+                         std::to_string(version) + "; " +
+                         (is_online ? kReloadOrRestart : "run 'cfsgate doctor' there");
+    }
+}
+
+Plan plan_while_it_runs(const ClusterState& state, const std::vector<SavedConfiguration>& saved,
+                        const Survey& survey) {
     Plan plan;
     plan.steps = steps_to_finish_mending(state, saved);
     return_to_running_version(state, saved, plan);
@@ -181,13 +225,10 @@ Plan plan_while_it_runs(const ClusterState& state, const std::vector<SavedConfig
         plan.steps.empty() ? nullptr : plan.steps.back().action.as<RepairConfiguration>();
     for (const ListedNode& member :
          repair != nullptr ? members_in(repair->text) : state.members()) {
-        if (state.is_online(member.name)) continue;
-        plan.done = repaired_text(false);
-        plan.notes.push_back(
-            member.name +
-            " is offline; if its corosync does not start, run 'cfsgate doctor --fix' there");
+        if (!state.is_online(member.name)) plan.done = repaired_text(false);
     }
     if (repair == nullptr) plan.shortfall = remaining_fault(state, saved, !plan.steps.empty());
+    report_surveyed_members(state, survey, repair != nullptr, plan);
     const NodeFacts& facts = state.own_facts();
     if (has_qdevice(state.local.file.value_or("")) && facts.has_qdevice_certificate &&
         !facts.runs_qdevice) {
@@ -196,7 +237,7 @@ Plan plan_while_it_runs(const ClusterState& state, const std::vector<SavedConfig
     return plan;
 }
 
-std::vector<Step> steps_to_start(const SilentMember& member, const std::string& text) {
+std::vector<Step> steps_to_start(const SurveyedMember& member, const std::string& text) {
     const Target target{Target::Kind::Ssh, member.name, {{0, member.address}}};
     std::vector<Step> steps{committed({target, WriteHostFile{default_paths::kCorosyncConf, text}}),
                             committed({target, RestartService{Service::Corosync}})};
@@ -257,8 +298,8 @@ void refuse_other_members(std::vector<SavedConfiguration>& saved) {
 }
 
 Plan plan_repair(const ClusterState& state, const std::vector<SavedConfiguration>& saved,
-                 const std::vector<SilentMember>& silent) {
-    if (state.in_sync) return plan_while_it_runs(state, saved);
+                 const Survey& survey) {
+    if (state.in_sync) return plan_while_it_runs(state, saved, survey);
     Plan plan;
     plan.done = repaired_text(false);
     plan.exceptions.loses_quorum = true;  // it restarts corosync
@@ -276,15 +317,18 @@ Plan plan_repair(const ClusterState& state, const std::vector<SavedConfiguration
             if (good == saved.end()) {
                 plan.problems.push_back({"", text, "correct it and repeat this command"});
             } else {
-                plan.notes.push_back("skipped " + text);
+                // corosync may exit for lack of a member's text, and then no note is printed.
+                (one->is_of_member ? plan.warnings : plan.notes).push_back("skipped " + text);
             }
         }
     }
     if (good == saved.end()) return plan;
     std::string text = good->text;
     const std::string file = default_paths::kCorosyncConf;
-    if (good != saved.begin()) {
-        const auto next = with_config_version(text, newest_version(state, saved) + 1);
+    if (good != std::ranges::find(saved, false, &SavedConfiguration::is_of_member)) {
+        const auto next = good->is_of_member
+                              ? Result<std::string>(text)
+                              : with_config_version(text, newest_version(state, saved) + 1);
         if (!next) {
             plan.problems.push_back({"", next.error().detail, "cfsgate doctor"});
             return plan;
@@ -298,23 +342,28 @@ Plan plan_repair(const ClusterState& state, const std::vector<SavedConfiguration
     plan.steps.push_back({RestartService{Service::Corosync}, {}, true});
     if (has_qdevice(text) && state.own_facts().has_qdevice_certificate)
         plan.steps.push_back(start_qdevice_on(Target()));
-    AwaitMember restarted{.version = newest_version_of_others(state)};
-    for (const SilentMember& member : silent) {
-        if (member.error.empty()) {
+    const auto surveyed = newest_first(state.local.name, text, survey);
+    AwaitMember restarted{.version = newest_running_version(surveyed)};
+    for (const SurveyedMember& member : survey) {
+        const NodeState& node = state.node(member.name);
+        if (node.facts && node.facts->corosync == Health::Down) {
             append(plan.steps, steps_to_start(member, text));
             restarted.others.push_back(member.name);
-            continue;
+        } else if (!member.files || member.files->running_version == 0) {
+            restarted.has_unchecked_member = true;
+            plan.warnings.push_back(
+                (member.files ? "cannot read the config version of " + member.name
+                              : unchecked_text(member)) +
+                ". If it runs a newer corosync.conf, corosync here can exit when they meet. If its "
+                "corosync is not running, run 'cfsgate doctor --fix' there");
         }
-        plan.warnings.push_back("cannot reach " + member.name + " over SSH at " + member.address +
-                                " (" + member.error + "). If its corosync is not running, copy " +
-                                file + " there, and start it");
     }
     plan.done = repaired_text(restarted.others.size() + 1 == members_in(text).size());
     // Quorum is not enough: a corosync that joins after the version was raised exits.
     plan.steps.push_back(committed(std::move(restarted)));
-    if (state.configuration && *state.configuration != text) {
-        plan.steps.push_back({RepairConfiguration{*state.configuration, text}, {}, true});
-    }
+    if (!state.configuration) return plan;
+    const std::string stored = text_to_replace(*state.configuration, text, surveyed);
+    if (stored != text) plan.steps.push_back({RepairConfiguration{stored, text}, {}, true});
     return plan;
 }
 

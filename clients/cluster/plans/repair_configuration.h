@@ -8,6 +8,7 @@
 
 #include "clients/cluster/model/cluster_state.h"
 #include "clients/cluster/model/plan.h"
+#include "clients/cluster/model/survey.h"
 
 namespace cfsgate::clients {
 
@@ -24,19 +25,15 @@ struct SavedConfiguration {
     std::string place;  ///< where it was found
     std::string text;
     std::vector<std::string> faults;
+    bool is_of_member = false;  ///< another member has it, so it keeps its version
 };
 /// Adds a fault to texts that have other nodes than the one with the highest version: with such a one this host could be
 /// a cluster of its own, or drop members.
 void refuse_other_members(std::vector<SavedConfiguration>& saved);
-/// A member whose corosync does not run, as far as is known.
-struct SilentMember {
-    std::string name;
-    std::string address;
-    std::string error = {};  ///< why ssh does not reach it; empty: its corosync is stopped
-};
 /// Starts corosync with the first text that has no faults, and gives that to all members. `saved`: corosync's own
-/// file comes first, then the tree's.
+/// file comes first, then the tree's; only newer texts of members precede them, if this node is not in sync.
+/// A surveyed member whose corosync is stopped, according to `state`, is started too.
 Plan plan_repair(const ClusterState& state, const std::vector<SavedConfiguration>& saved,
-                 const std::vector<SilentMember>& silent);
+                 const Survey& survey);
 
 }  // namespace cfsgate::clients

@@ -9,6 +9,7 @@
 
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/model/join_contact.h"
+#include "clients/cluster/model/survey.h"
 #include "clients/cluster/model/validator.h"
 #include "clients/cluster/plans/steps.h"
 
@@ -65,6 +66,11 @@ inline JoinContact peer(const std::string& configuration) {
     peer.info.in_sync = true;
     peer.info.configuration = configuration;
     return peer;
+}
+
+/// A member that has answered, and whose address is its name.
+inline SurveyedMember surveyed(const std::string& name, const CorosyncFiles& files) {
+    return {name, name, files};
 }
 
 /// The plan with the validator's problems added.

@@ -172,50 +172,53 @@ TEST(PlanJoin, NamesAllProblemsAtOnce) {
     EXPECT_NE(plan.problems[0].cure.find("on this node: cfsgate cluster leave"), std::string::npos);
 }
 
+/// Without a key, it has no quorum.
+SurveyedMember offering(const std::string& name, const std::string& text, const std::string& key,
+                        const std::string& previous_key = "") {
+    return surveyed(name, {.stored = text, .quorate = !key.empty(), .key = key, .previous_key = previous_key});
+}
+
 TEST(PlanCatchUp, TakesTheNewestOfItsOwnCluster) {
     const std::string old = recorded("create-default.conf");
     const std::string newer = recorded("after-addnode.conf");
     const std::string foreign = replaced(newer, "testcl", "other");
-    const RingFiles own{"", old, "key"};
-    const auto all = [&](const std::vector<RingFiles>& others) {
-        return steps(plan_catch_up("node1", own, others));
-    };
+    const RingFiles own{old, "key"};
+    const auto all = [&](const Survey& others) { return steps(plan_catch_up("node1", own, others)); };
     const Texts configuration{"write /etc/corosync/corosync.conf",
                               "check the corosync configuration"};
-    EXPECT_EQ(all({{"n2", old, "key"}, {"n3", newer, ""}, {"n4", newer, "key"}}), configuration);
-    EXPECT_EQ(all({{"n2", newer, "new"}}),
+    EXPECT_EQ(all({offering("n2", old, "key"), offering("n3", newer, ""), offering("n4", newer, "key")}), configuration);
+    EXPECT_EQ(all({offering("n2", newer, "new")}),
               (Texts{"write /etc/corosync/authkey", configuration[0], configuration[1]}));
-    EXPECT_EQ(all({{"n2", old, ""}, {"n3", old, "new"}}), Texts{"write /etc/corosync/authkey"});
+    EXPECT_EQ(all({offering("n2", old, ""), offering("n3", old, "new")}), Texts{"write /etc/corosync/authkey"});
+    EXPECT_EQ(all({surveyed("n2", {.stored = old, .key = "new"})}), Texts()) << "it has no quorum";
     // A local edit is the administrator's.
-    EXPECT_EQ(all({{"n2", replaced(old, "secauth", "# secauth"), "key"}}), Texts());
+    EXPECT_EQ(all({offering("n2", replaced(old, "secauth", "# secauth"), "key")}), Texts());
     const std::string damaged = replaced(newer, "nodelist {", "nodelist");
-    EXPECT_EQ(all({{"n2", foreign, "new"}, {"n3", damaged, "new"}}), Texts());
-    EXPECT_EQ(steps(plan_catch_up("node1", {"", newer, "key"}, {{"n2", old, "old"}})), Texts());
-    EXPECT_EQ(problems(plan_catch_up("node3", own, {{"n2", newer, "key"}})),
+    EXPECT_EQ(all({offering("n2", foreign, "new"), offering("n3", damaged, "new")}), Texts());
+    EXPECT_EQ(steps(plan_catch_up("node1", {newer, "key"}, {offering("n2", old, "old")})), Texts());
+    EXPECT_EQ(problems(plan_catch_up("node3", own, {offering("n2", newer, "key")})),
               Texts{"node3 has been removed from the cluster, according to n2"});
 }
 
 // Until corosync reads it again the ring uses the key from before, which some members have in another file by then.
 TEST(PlanCatchUp, KeepsItsKeyWhileAnExchangeIsUnfinished) {
     const std::string text = recorded("after-addnode.conf");
-    const RingFiles own{"", text, "old"};
-    const std::vector<RingFiles> exchanged{{"n2", text, "new"}, {"n2", text, "old"}};
-    EXPECT_EQ(steps(plan_catch_up("node1", own, exchanged)), Texts());
-    const RingFiles not_yet{"n3", text, "old"};
-    const RingFiles off{"", text, "older"};
-    EXPECT_EQ(steps(plan_catch_up("node1", own, {exchanged[0], exchanged[1], not_yet})), Texts());
+    const RingFiles own{text, "old"};
+    const SurveyedMember exchanged = offering("n2", text, "new", "old");
+    EXPECT_EQ(steps(plan_catch_up("node1", own, {exchanged})), Texts());
+    const SurveyedMember not_yet = offering("n3", text, "old");
+    const RingFiles off{text, "older"};
+    EXPECT_EQ(steps(plan_catch_up("node1", own, {exchanged, not_yet})), Texts());
     const auto written = [](const Plan& plan) {
         return plan.steps.at(0).action.as<WriteHostFile>()->content;
     };
-    EXPECT_EQ(written(plan_catch_up("node1", off, {exchanged[0], exchanged[1], not_yet})), "old");
+    EXPECT_EQ(written(plan_catch_up("node1", off, {exchanged, not_yet})), "old");
     // The exchange is done, and only its last step was cut short on a member.
-    EXPECT_EQ(
-        written(plan_catch_up("node1", own, {{"n3", text, "new"}, exchanged[0], exchanged[1]})),
-        "new");
+    EXPECT_EQ(written(plan_catch_up("node1", own, {offering("n3", text, "new"), exchanged})), "new");
     const Texts write{"write /etc/corosync/authkey"};
-    EXPECT_EQ(steps(plan_catch_up("node1", off, exchanged)), write);
+    EXPECT_EQ(steps(plan_catch_up("node1", off, {exchanged})), write);
     EXPECT_EQ(
-        steps(plan_catch_up("node1", {"", text, ""}, {{"n2", text, ""}, {"n3", text, "new"}})),
+        steps(plan_catch_up("node1", {text, ""}, {offering("n2", text, ""), offering("n3", text, "new")})),
         write);
 }
 

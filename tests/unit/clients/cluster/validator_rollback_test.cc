@@ -6,7 +6,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "clients/cluster/model/quorum.h"
+#include "clients/cluster/model/rollback_rules.h"
 #include "clients/cluster/model/validator.h"
 #include "clients/cluster/plans/membership.h"
 #include "tests/unit/clients/cluster/hosts.h"
@@ -54,10 +54,11 @@ TEST(ValidatorRollback, AChangeThatEndsForcedQuorumIsACommitPoint) {
 }
 
 bool can_restore_alone(const std::string& earlier, const std::string& current, bool had_vote) {
-    ClusterState state = member(earlier);
-    set_online(state, {"node1"});
-    state.qdevice_votes = had_vote;
-    return can_restore_without(state, {"node2"}, current);
+    return can_restore_without_quorum({earlier, {current}, had_vote}, {"node1"});
+}
+
+std::string trio_configuration() {
+    return with_member(pair_configuration(), {"node3", {}, 1, {{0, {"10.0.0.3"}}}}).value();
 }
 
 TEST(RollbackWithoutQuorum, MustRegainQuorumIfAMemberIsLost) {
@@ -68,7 +69,7 @@ TEST(RollbackWithoutQuorum, MustRegainQuorumIfAMemberIsLost) {
     EXPECT_FALSE(can_restore_alone(device, pair, false));
     EXPECT_TRUE(can_restore_alone(device, pair, true));
     EXPECT_TRUE(can_restore_alone(device, device, true));
-    EXPECT_TRUE(can_restore_without(member(pair), {}, device));
+    EXPECT_TRUE(can_restore_without_quorum({pair, {device}}, {"node1", "node2"}));
 }
 
 TEST(RollbackWithoutQuorum, MustNotGiveQuorumToASecondPartition) {
@@ -76,6 +77,47 @@ TEST(RollbackWithoutQuorum, MustNotGiveQuorumToASecondPartition) {
     const std::string joining = with_votes(pair, "node2", 0).value();
     EXPECT_TRUE(can_restore_alone(joining, pair, false));
     EXPECT_FALSE(can_restore_alone(joining, with_votes(pair, "node2", 2).value(), false));
+}
+
+TEST(RollbackWithoutQuorum, CountsEveryListedMemberThatIsNotReachable) {
+    const std::string equal = trio_configuration();
+    const std::string heavy = with_votes(equal, "node1", 3).value();
+    EXPECT_FALSE(can_restore_alone(heavy, equal, false));
+    EXPECT_TRUE(can_restore_without_quorum({heavy, {equal}}, {"node1", "node2"}));
+    EXPECT_TRUE(can_restore_without_quorum({equal, {equal}}, {"node1", "node2"}));
+    const std::string renamed = with_name(equal, "node1", "alpha").value();
+    EXPECT_TRUE(can_restore_without_quorum({equal, {renamed}}, {"node1", "node2"}));
+}
+
+TEST(RollbackWithoutQuorum, CountsTheOthersUnderThePreviousTextToo) {
+    const std::string pair = pair_configuration();
+    EXPECT_FALSE(can_restore_alone(replaced(pair, "quorum {", "quorum {\n  two_node: 1"), pair, false));
+}
+
+TEST(RollbackWithoutQuorum, GivesTheQDeviceToTheOthersUnlessTheReachableNodesDependOnIt) {
+    const std::string equal = with_device(trio_configuration(), {"10.0.0.9", "lms", 2}).value();
+    const std::string heavy = with_votes(equal, "node1", 5).value();
+    const std::string heavy_third = with_votes(equal, "node3", 2).value();
+    EXPECT_FALSE(can_restore_without_quorum({heavy, {heavy_third}, true}, {"node1", "node2"}));
+
+    const std::string device = with_device(pair_configuration(), {"10.0.0.9", "ffsplit", 1}).value();
+    EXPECT_FALSE(can_restore_alone(device, replaced(device, "10.0.0.9", "10.0.0.8"), true))
+        << "each side could have the vote of its own server";
+}
+
+TEST(RollbackWithoutQuorum, AnUnreadableTextIsNotSafe) {
+    const std::string heavy = with_votes(pair_configuration(), "node1", 2).value();
+    EXPECT_TRUE(can_restore_alone(heavy, pair_configuration(), false));
+    EXPECT_FALSE(can_restore_alone(heavy, "", false));
+    EXPECT_FALSE(can_restore_alone(heavy, "nodelist {", false));
+}
+
+TEST(RollbackWithoutQuorum, ANodeThatGainsAMajorityGetsTheTextAfterTheOthersHaveLostTheirs) {
+    const std::string equal = trio_configuration();
+    const Rollback rollback{with_votes(equal, "node2", 3).value(), {equal}};
+    EXPECT_EQ(next_to_restore(rollback, {}, {}, {"node2", "node3", "node1"}), "node3");
+    EXPECT_EQ(next_to_restore(rollback, {"node3"}, {}, {"node2", "node1"}), "node2");
+    EXPECT_EQ(next_to_restore(rollback, {}, {"node3"}, {"node2"}), std::nullopt);
 }
 
 }  // namespace

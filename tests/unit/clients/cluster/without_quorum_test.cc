@@ -218,6 +218,11 @@ TEST(FaultsAtStart, AreSaidInWords) {
               Texts{"the node list is missing"});
 }
 
+ClusterState with_second_stopped(ClusterState host) {
+    host.nodes["node2"].facts.emplace().corosync = Health::Down;
+    return host;
+}
+
 TEST(PlanMend, TakesTheNewestTextThatWorksWithAVersionAboveAll) {
     ClusterState host = alone_of_two();
     const std::string good = *host.configuration;
@@ -225,7 +230,7 @@ TEST(PlanMend, TakesTheNewestTextThatWorksWithAVersionAboveAll) {
     host.local.file = host.configuration = bad;
     const std::vector<SavedConfiguration> saved{
         {"file", bad, {"broken"}}, {"tree", bad, {"broken"}}, {"past", good, {}}};
-    const Plan plan = plan_repair(host, saved, {{"node2", "10.0.0.2"}});
+    const Plan plan = plan_repair(with_second_stopped(host), saved, {surveyed("node2", {})});
     EXPECT_EQ(steps(plan),
               (Texts{"write /etc/corosync/corosync.conf", "check the corosync configuration",
                      "restart corosync", "write /etc/corosync/corosync.conf on node2",
@@ -268,18 +273,52 @@ TEST(PlanMend, ATreeThatWouldStopTheNextStartGetsTheFileThatRuns) {
 TEST(PlanMend, AMemberIsReachedAtItsNewAddress) {
     const ClusterState host = alone_of_two();
     const std::vector<SavedConfiguration> saved{{"file", *host.local.file, {}}};
-    const Texts known = steps(plan_repair(host, saved, {{"node2", "10.9.0.2"}}));
-    ASSERT_EQ(known.size(), 5U);
-    EXPECT_EQ(
-        plan_repair(host, saved, {{"node2", "10.9.0.2"}}).steps[3].action.target.addresses.at(0),
-        "10.9.0.2");
+    const Plan known = plan_repair(with_second_stopped(host), saved, {{"node2", "10.9.0.2", CorosyncFiles()}});
+    ASSERT_EQ(steps(known).size(), 5U);
+    EXPECT_EQ(known.steps[3].action.target.addresses.at(0), "10.9.0.2");
+}
 
-    const Plan plan = plan_repair(host, saved, {{"node2", "10.9.0.2", "No route to host"}});
-    EXPECT_EQ(steps(plan).size(), 3U);
+TEST(PlanMend, NamesEachMemberThatItCannotCheck) {
+    ClusterState host = alone_of_two();
+    const std::vector<SavedConfiguration> saved{{"file", *host.local.file, {}}};
+    const Survey survey{{"node2", "10.9.0.2", fail(Errno::InputOutput, "No route to host")}};
+    const std::string named = "cannot check node2 over SSH at 10.9.0.2 (No route to host)";
+    const Plan plan = plan_repair(host, saved, survey);
+    ASSERT_EQ(steps(plan).size(), 3U);
+    EXPECT_TRUE(plan.steps[2].action.as<AwaitMember>()->has_unchecked_member);
     EXPECT_EQ(plan.done.find("all members"), std::string::npos);
     ASSERT_EQ(plan.warnings.size(), 1U);
-    EXPECT_EQ(plan.warnings[0].find("cannot reach node2 over SSH at 10.9.0.2 (No route to host)"),
-              0U);
+    EXPECT_EQ(plan.warnings[0].find(named), 0U);
+
+    host.in_sync = true;
+    facts_of(host).config_version = 2;
+    for (const Texts& online : {Texts{"node1"}, Texts{"node1", "node2"}}) {
+        set_online(host, online);
+        const Plan idle = plan_repair(host, saved, survey);
+        EXPECT_EQ(idle.done.find("all members"), std::string::npos);
+        ASSERT_EQ(idle.unresolved.size(), 1U);
+        EXPECT_EQ(idle.unresolved[0].find(named), 0U);
+    }
+    EXPECT_EQ(plan_repair(host, saved, {surveyed("node2", {.running_version = 2})}).shortfall, "");
+    EXPECT_NE(plan_repair(host, saved, {surveyed("node2", {.running_version = 1})}).shortfall, "");
+}
+
+TEST(PlanMend, TakesAMembersTextWithItsVersionAndStoresIt) {
+    const ClusterState host = alone_of_two();
+    const std::string failed = with_config_version(*host.configuration, 3).value();
+    const std::string restored = with_config_version(*host.configuration, 4).value();
+    std::vector<SavedConfiguration> saved{{"node2", restored, {}, true},
+                                          {"file", *host.local.file, {}},
+                                          {"tree", *host.configuration, {}}};
+    const Survey survey{surveyed("node2", {failed, restored, 4})};
+    const Plan plan = plan_repair(host, saved, survey);
+    EXPECT_EQ(plan.steps.front().action.as<WriteHostFile>()->content, restored);
+    EXPECT_EQ(plan.steps.back().action.as<RepairConfiguration>()->wrong, failed);
+
+    saved[0].faults = saved[1].faults = {"broken"};
+    const Plan skipped = plan_repair(host, saved, survey);
+    EXPECT_EQ(config_version_of(skipped.steps.front().action.as<WriteHostFile>()->content), 3U);
+    EXPECT_EQ(skipped.warnings, Texts{"skipped node2: broken"});
 }
 
 TEST(PlanMend, ATextWithOtherNodesIsNotTaken) {
