@@ -54,6 +54,7 @@ configure_file(etc/cfsgate-backup.service.in ${generated}/cfsgate-backup.service
 configure_file(etc/cfsgate-git-export.service.in ${generated}/cfsgate-git-export.service @ONLY)
 configure_file(etc/cfsgate-health.service.in ${generated}/cfsgate-health.service @ONLY)
 configure_file(etc/cfsgate-shadow.service.in ${generated}/cfsgate-shadow.service @ONLY)
+configure_file(etc/cfsgate-limit-wait.service.in ${generated}/cfsgate-limit-wait.service @ONLY)
 configure_file("etc/cfsgate-mirror@.service.in" "${generated}/cfsgate-mirror@.service" @ONLY)
 configure_file("etc/cfsgate-mount-point@.service.in" "${generated}/cfsgate-mount-point@.service" @ONLY)
 configure_file(etc/cfsgate-refuse-nfs.service.in ${generated}/cfsgate-refuse-nfs.service @ONLY)
@@ -65,6 +66,7 @@ install(FILES ${generated}/cfsgated.service ${generated}/cfsgate-backup.service
     "${generated}/cfsgate-mirror@.service" ${generated}/cfsgate-shadow.service
     ${generated}/cfsgated/srv-pve.mount ${generated}/cfsgated/srv-pve9p.mount
     "${generated}/cfsgate-mount-point@.service" ${generated}/cfsgate-refuse-nfs.service
+    ${generated}/cfsgate-limit-wait.service
     etc/cfsgate-backup.timer ${generated}/cfsgate-git-export.service etc/cfsgate-git-export.timer
     ${generated}/cfsgate-health.service etc/cfsgate-health.timer
   DESTINATION ${unit_folder} COMPONENT cfsgate)

@@ -6,10 +6,12 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
 #include <filesystem>
 #include <functional>
 #include <future>
+#include <iterator>
 #include <sstream>
 #include <system_error>
 #include <vector>
@@ -119,8 +121,10 @@ Status test_corosync_start(std::vector<std::string> words) {
 
 /// Calls `test` with the command of the unit. If that is unknown, `test` gets no words, and can still
 /// find a fault in the configuration. An empty `unit` stands for a program that was started by hand.
-/// Adds a warning to `found` if the unit is disabled.
+/// Adds a warning to `found` if the unit is disabled. Hooks can have any effect, so they are not run
+/// but added to `unchecked`.
 Status test_start(const std::string& unit, const char* program, health::Findings& found,
+                  std::vector<std::string>& unchecked,
                   const std::function<Status(const std::vector<std::string>&)>& test) {
     if (unit.empty()) return test({});
     const auto shown = Systemd::local(kStartCheckTimeout)
@@ -133,6 +137,7 @@ Status test_start(const std::string& unit, const char* program, health::Findings
             unit + ".service is disabled, so it starts at boot only if another unit needs it",
             "To enable it: `systemctl enable " + unit + "`"));
     }
+    if (shown) std::ranges::move(list_foreign_hooks(*shown), std::back_inserter(unchecked));
     const auto command =
         shown ? read_start_command(*shown, program) : fail(kNoVerdict, shown.error().detail);
     if (command) return test(*command);
@@ -185,23 +190,26 @@ health::Findings check_next_start(const std::string& control, const responses::S
         status.service ? inquirer == Inquirer::Poller && is_current : inquirer != Inquirer::Doctor;
     if (stands && last.findings.empty()) return {};
     health::Findings found;
+    std::vector<std::string> unchecked;
     const auto add = [&](const char* program, const Status& tested) {
         if (!tested) found.push_back(describe_start_failure(program, tested.error()));
     };
-    add("The daemon", test_start(status.service.value_or(""), "cfsgated", found,
+    add("The daemon", test_start(status.service.value_or(""), "cfsgated", found, unchecked,
                                  std::bind_front(test_daemon_start, std::cref(status))));
     if (has_corosync)
-        add("corosync",
-            test_start(status.service ? "corosync" : "", "corosync", found, test_corosync_start));
+        add("corosync", test_start(status.service ? "corosync" : "", "corosync", found, unchecked,
+                                   test_corosync_start));
     // Without the record, the check is only repeated sooner.
     [[maybe_unused]] const Status saved = health::record_findings(control, "start", found, inputs);
-    if (!found.empty()) return found;
-    found = {health::passed(health::kServiceCheck, "the next start passes its checks")};
-    if (status.shadow || (status.cluster && !has_corosync)) {
-        found.push_back(health::not_checked(health::kServiceCheck,
-                                            status.shadow ? "the next start of pmxcfs and corosync"
-                                                          : "the next start of corosync"));
+    if (found.empty()) {
+        found = {health::passed(health::kServiceCheck, "the next start passes its checks")};
+        if (status.shadow || (status.cluster && !has_corosync)) {
+            unchecked.emplace_back(status.shadow ? "the next start of pmxcfs and corosync"
+                                                 : "the next start of corosync");
+        }
     }
+    for (const std::string& text : unchecked)
+        found.push_back(health::not_checked(health::kServiceCheck, text));
     return found;
 }
 

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/diagnosis/unit_command.h"
 
+#include <glob.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <filesystem>
 #include <iomanip>
@@ -18,6 +20,10 @@ namespace cfsgate::clients {
 namespace {
 
 constexpr std::size_t kEnvironmentFileBytesMax = 1UL << 20;
+constexpr std::array<std::string_view, 5> kHookKeys{"ExecCondition", "ExecStartPre",
+                                                    "ExecStartPost", "ExecStop", "ExecStopPost"};
+/// Created by etc/unit/corosync-generator.
+constexpr std::string_view kOwnDropIn = "/run/systemd/generator/corosync.service.d/cfsgate.conf";
 
 /// The text between the first `start` and the next `end`. Empty without `start`.
 std::string text_between(std::string_view text, std::string_view start, std::string_view end) {
@@ -61,6 +67,42 @@ std::optional<std::string> value_after_file(std::string_view text, const std::st
     return value;
 }
 
+/// Without a mandatory file, systemd runs none of the unit's commands. A pattern needs one match.
+Status check_environment_files(const Systemd::Unit& unit) {
+    const std::string files = unit["EnvironmentFiles"];
+    for (const std::string_view line : split_words(files, "\n")) {
+        if (line.ends_with("(ignore_errors=yes)")) continue;
+        const std::string pattern(line.substr(0, line.rfind(" (")));
+        glob_t matches{};
+        ::glob(pattern.c_str(), GLOB_BRACE, nullptr, &matches);
+        const std::string path = matches.gl_pathc > 0 ? matches.gl_pathv[0] : pattern;
+        ::globfree(&matches);
+        if (const auto text = read_small_file(path, kEnvironmentFileBytesMax); !text) {
+            return fail(Errno::Invalid,
+                        "EnvironmentFile= of " + unit["Id"] + ": " + text.error().detail);
+        }
+    }
+    return {};
+}
+
+/// The drop-ins, and a unit file that takes the place of the package's.
+std::vector<std::string> foreign_files(const Systemd::Unit& unit) {
+    std::vector<std::string> files;
+    const std::string fragment = unit["FragmentPath"];
+    if (!fragment.empty() && !fragment.starts_with("/lib/") && !fragment.starts_with("/usr/lib/"))
+        files.push_back(fragment);
+    std::istringstream drop_ins(unit["DropInPaths"]);
+    for (std::string path; drop_ins >> std::quoted(path);) {
+        if (path != kOwnDropIn) files.push_back(path);
+    }
+    return files;
+}
+
+bool is_hook(std::string_view line) {
+    const std::string_view key = trim(take_until(line, '='));
+    return std::ranges::find(kHookKeys, key) != kHookKeys.end() && !trim(line).empty();
+}
+
 }  // namespace
 
 Result<std::vector<std::string>> expand_variable(const Systemd::Unit& unit,
@@ -97,6 +139,7 @@ Result<std::vector<std::string>> read_start_command(const Systemd::Unit& unit,
     if (unit["LoadState"] != "loaded")
         return fail(Errno::NotFound,
                     "systemd cannot load " + unit["Id"] + " (" + unit["LoadState"] + ")");
+    CFSGATE_TRY(check_environment_files(unit));
     const std::string path = text_between(unit["ExecStart"], "{ path=", " ; ");
     if (path.starts_with('/') && ::access(path.c_str(), X_OK) != 0) return fail_posix(errno, path);
     const std::string command = text_between(unit["ExecStart"], " ; argv[]=", " ; ignore_errors=");
@@ -112,6 +155,21 @@ Result<std::vector<std::string>> read_start_command(const Systemd::Unit& unit,
         words.insert(words.end(), parts.begin(), parts.end());
     }
     return words;
+}
+
+std::vector<std::string> list_foreign_hooks(const Systemd::Unit& unit) {
+    std::vector<std::string> hooks;
+    for (const std::string& path : foreign_files(unit)) {
+        const auto text = read_small_file(path);
+        if (!text) {
+            hooks.push_back("any Exec line in " + text.error().detail);
+            continue;
+        }
+        for (const std::string_view line : split_lines(*text)) {
+            if (is_hook(line)) hooks.push_back(std::string(trim(line)) + " in " + path);
+        }
+    }
+    return hooks;
 }
 
 }  // namespace cfsgate::clients

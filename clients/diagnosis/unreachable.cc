@@ -22,15 +22,28 @@ std::string cause_of_failure(const Systemd::Unit& unit) {
                                              : "exit code " + unit["ExecMainStatus"];
 }
 
-Result<health::Finding> diagnose_unit() {
+Result<Systemd::Unit> find_unit() {
+    constexpr const char* kProperties =
+        "Id,ActiveState,Result,ExecMainPID,ExecMainStatus,Wants,UnitFileState";
     Systemd systemd = Systemd::local();
     const std::string alias =
         is_shadow_enabled() ? kShadowUnit : CFSGATE_TRY(systemd.daemon_unit());
-    const auto unit =
-        CFSGATE_TRY(systemd.show(alias.empty() ? "cfsgated" : alias,
-                                 "Id,ActiveState,Result,ExecMainPID,ExecMainStatus,Wants"));
+    auto unit = CFSGATE_TRY(systemd.show(alias.empty() ? "cfsgated" : alias, kProperties));
+    // The alias leads to this placeholder while pve-cluster is masked.
+    if (unit["Id"] == "cfsgate-parked.service") return systemd.show("pve-cluster", kProperties);
+    return unit;
+}
+
+Result<health::Finding> diagnose_unit() {
+    const auto unit = CFSGATE_TRY(find_unit());
     const std::string name = unit["Id"];
     const std::string prefix = "cannot connect to the daemon: ";
+    if (unit["LoadState"] == "masked") {
+        const std::string scope = unit["UnitFileState"] == "masked-runtime" ? "--runtime " : "";
+        return make_finding(kDaemonUnreachable, prefix + name + " is masked",
+                            "To start it: `systemctl unmask " + scope + name +
+                                " && systemctl restart " + name + "`");
+    }
     if (unit["LoadState"] != "loaded")
         return fail(Errno::NotFound,
                     "systemd cannot load " + name + " (" + unit["LoadState"] + ")");

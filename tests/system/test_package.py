@@ -222,9 +222,9 @@ def test_the_unit(host):
     cfs.wait_for(lambda: host.property(unit, "SubState") == "auto-restart", "it waits for the restart", 60)
     assert host("timeout 1 sh -c 'echo x >/etc/pve/new' || echo $?") == "124"
     host(f"systemctl stop {unit}")
-    assert "not connected" in host("{ echo x >/etc/pve/new; } 2>&1 || true")
-    host("cfsgated --unmount-dead")
-    assert (host.mounted(), host.state(unit)) == ("", "inactive")
+    cfs.wait_for(lambda: host.mounted() == "", "the dead mount is detached", 60)
+    assert "not permitted" in host.refuses("touch /etc/pve/new")
+    assert host.state(unit) == "inactive"
     assert host("ls -A /etc/pve") == ""
 
     host(f"rm -r /run/systemd/system/{unit}.d; systemctl daemon-reload; systemctl restart {unit}")
@@ -630,6 +630,17 @@ def test_nfs_calls_fail_while_the_daemon_cannot_be_loaded(host):
     read_error(host, "/srv/pve/state", 30)
     assert [host.mounted(place) for place in NFS_PLACES] == ["nfs", "nfs"]
     host(f"mv /root/library {library}")
+    host.await_state("cfsgated", "active")
+    assert host("cat /etc/pve/state /srv/pve/state") == "kept\nkept"
+
+
+def test_a_start_hook_that_waits_for_the_nfs_mount_does_not_prevent_the_start(host):
+    mount_both_over_nfs(host)
+    host(r"""mkdir /run/systemd/system/cfsgated.service.d; cd /run/systemd/system/cfsgated.service.d
+        printf '[Service]\nExecStartPre=/bin/mkdir -p /etc/pve\n' >hook.conf
+        systemctl daemon-reload; systemctl --no-block restart cfsgated""")
+    cfs.wait_for(lambda: "handover timed out" in host("journalctl -u cfsgate-limit-wait"),
+                 "the wait ends", 120, every=1)
     host.await_state("cfsgated", "active")
     assert host("cat /etc/pve/state /srv/pve/state") == "kept\nkept"
 

@@ -33,6 +33,39 @@ TEST(UnitCommandTest, ExpandsOnlyPlainAssignments) {
         EXPECT_EQ(expand(text), "unchecked") << text;
 }
 
+TEST(UnitCommandTest, AMandatoryEnvironmentFileMustExistEvenIfNoVariableIsUsed) {
+    const test::TempDirectory directory;
+    const auto starts = [&](const char* name, const char* is_optional) {
+        const Systemd::Unit unit{
+            {{"LoadState", "loaded"},
+             {"ExecStart", "{ path=/bin/true ; argv[]=/bin/true ; ignore_errors=no }"},
+             {"EnvironmentFiles", directory.file(name) + " (ignore_errors=" + is_optional + ")"}}};
+        const auto command = read_start_command(unit, "true");
+        EXPECT_TRUE(command || command.error().code != kNoVerdict) << name;
+        return command.has_value();
+    };
+    EXPECT_TRUE(starts("env", "yes"));
+    EXPECT_FALSE(starts("env", "no"));
+    EXPECT_FALSE(starts("e*", "no"));
+    std::ofstream(directory.file("env")) << "A=1\n";
+    EXPECT_TRUE(starts("env", "no"));
+    EXPECT_TRUE(starts("e*", "no"));
+}
+
+TEST(UnitCommandTest, ListsTheHooksOfDropInsAndOfAReplacedUnit) {
+    const test::TempDirectory directory;
+    const std::string copy = directory.file("copy");
+    const std::string drop_in = directory.file("a b.conf");
+    std::ofstream(copy) << "[Service]\nExecStart=/bin/a\nExecStop=/bin/b\n";
+    std::ofstream(drop_in) << "ExecStartPre=\n#ExecStop=/bin/c\n ExecCondition = /bin/d\r\n"
+                              "ExecSearchPath=/opt\nExecStopPost=-/bin/e x=1";
+    EXPECT_EQ(list_foreign_hooks({{{"FragmentPath", copy}, {"DropInPaths", '"' + drop_in + '"'}}}),
+              (std::vector{"ExecStop=/bin/b in " + copy, "ExecCondition = /bin/d in " + drop_in,
+                           "ExecStopPost=-/bin/e x=1 in " + drop_in}));
+    EXPECT_TRUE(list_foreign_hooks({{{"FragmentPath", "/usr/lib/systemd/system/a"}}}).empty());
+    EXPECT_EQ(list_foreign_hooks({{{"DropInPaths", directory.file("missing")}}}).size(), 1U);
+}
+
 TEST(SystemdTest, NoAnswerDiffersFromNoSystemd) {
     ProgramOutput answer{1, "", "Failed to connect to bus: Connection refused\n"};
     Systemd systemd([&](const auto&) -> Result<ProgramOutput> { return answer; });
