@@ -10,7 +10,7 @@
 #include "gateway/queries/queries.h"
 #include "store/base/display.h"
 #include "store/config_db/config_db.h"
-#include "store/config_db/wal.h"
+#include "store/config_db/live_database.h"
 #include "store/files/file_io.h"
 #include "store/model/cluster_id.h"
 #include "store/model/path_rules.h"
@@ -49,28 +49,8 @@ Status require_same_installation(const SourceTree& source, const store::Backup& 
                                     " instead of " + ours + "; use --foreign to accept it");
 }
 
-/// SQLite silently ignores the rest of a log that was cut, and so yields an older state.
-Status check_copied_wal(const std::string& wal) {
-    const std::uint64_t bytes = store::file_bytes(wal);
-    if (bytes == 0) {
-        report({kOk, "note: " + wal +
-                         " is missing or empty; if the database was copied while pmxcfs ran, it "
-                         "lacks the latest changes"});
-        return {};
-    }
-    const std::string header = CFSGATE_TRY(store::read_file(wal, store::kWalHeaderBytes));
-    const std::uint64_t complete = store::complete_wal_bytes(header, bytes);
-    if (complete == bytes) return {};
-    return fail(Errno::Invalid,
-                wal +
-                    " is incomplete, so the database may lack many changes; copy both files again, "
-                    "or to use the state before the cut, truncate the copy of the log to " +
-                    std::to_string(complete) +
-                    " bytes and review it with diff --from: a file that was being written can be "
-                    "empty or partial");
-}
-
 Result<SourceTree> open_database_source(const std::string& file) {
+    const auto note = CFSGATE_TRY(store::check_copied_wal(file));
     store::ConfigDb database = CFSGATE_TRY(store::read_config_db(file));
     if (database.entries.empty()) {
         return fail(Errno::Invalid, file +
@@ -78,7 +58,7 @@ Result<SourceTree> open_database_source(const std::string& file) {
                                         "its write-ahead log must be in " +
                                         file + "-wal");
     }
-    CFSGATE_TRY(check_copied_wal(file + "-wal"));
+    if (note) report({kOk, "note: " + *note});
     store::MemoryTree tree(database.head);
     std::uint32_t newest = 0;
     for (Entry& entry : database.entries) {

@@ -23,6 +23,8 @@ constexpr std::uint64_t kAutoCheckpointFrames = 1000;
 
 constexpr std::chrono::seconds kCopyPatience{10};
 constexpr std::chrono::milliseconds kCopyRetryInterval{10};
+/// Longer than a running pmxcfs takes to write a transaction.
+constexpr std::chrono::milliseconds kCommitPatience{500};
 
 tl::unexpected<Error> lost_track(const std::string& why) { return fail(Errno::Busy, why); }
 
@@ -205,6 +207,29 @@ Status read_database(const std::string& file, Wal wal, const DatabaseReader& rea
         }
         std::this_thread::sleep_for(kCopyRetryInterval);
     }
+}
+
+Result<std::optional<std::string>> check_copied_wal(const std::string& file) {
+    using Note = std::optional<std::string>;
+    const std::string wal = without_links(file) + "-wal";
+    const UniqueFd fd(::open(wal.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+    if (!fd.valid() && errno != ENOENT) return fail_posix(errno, wal);
+    const ReadAt read = read_at_descriptor(fd.get(), wal);
+    if (!fd.valid() || CFSGATE_TRY(read(0, 1)).empty()) {
+        return Note(wal + " is missing or empty; if the database was copied while pmxcfs ran, it " +
+                    "lacks the latest changes");
+    }
+    const auto intact = CFSGATE_TRY(WalReader::find_damage(read));
+    if (!intact) return Note();
+    // The file may be the original, with a transaction in progress. Damage stays where it is.
+    std::this_thread::sleep_for(kCommitPatience);
+    if (CFSGATE_TRY(WalReader::find_damage(read)) != intact) return Note();
+    return fail(Errno::Invalid,
+                wal + " is corrupt or incomplete, so the database may lack many changes; copy " +
+                    "both files again, or to use the state before the damage, truncate a copy " +
+                    "of the log to " + std::to_string(*intact) +
+                    " bytes and review it with diff --from: a file that was being written can be "
+                    "empty or partial");
 }
 
 }  // namespace cfsgate::store

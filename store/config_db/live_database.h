@@ -85,4 +85,9 @@ private:
 /// those of `reader`.
 Status read_database(const std::string& file, Wal wal, const DatabaseReader& reader);
 
+/// For a database that an administrator has supplied, and whose WAL may have suffered in a copy.
+/// Returns a note if it has no WAL. Errors: Invalid, with the remedy, if the WAL is corrupt or
+/// incomplete; system errors.
+Result<std::optional<std::string>> check_copied_wal(const std::string& file);
+
 }  // namespace cfsgate::store

@@ -11,11 +11,14 @@
 namespace cfsgate::store {
 namespace {
 
+constexpr std::size_t kWalHeaderBytes = 32;
 constexpr std::size_t kFrameHeaderBytes = 24;
 constexpr std::size_t kWalPageSizeOffset = 8;
 constexpr std::uint32_t kWalMagic = 0x377f0682;  // the lowest bit gives the checksum's byte order
 constexpr std::uint32_t kWalPageBytesMin = 512;
 constexpr std::uint32_t kWalPageBytesMax = 65536;
+/// Far more resets than a frame outlasts, and few enough to tell a salt from arbitrary bytes.
+constexpr std::uint32_t kLeftoverResetsMax = 1U << 20U;
 
 }  // namespace
 
@@ -38,12 +41,6 @@ std::uint32_t big_endian_at(std::string_view bytes, std::size_t offset) {
     return value;
 }
 
-std::uint64_t complete_wal_bytes(std::string_view header, std::uint64_t bytes) {
-    if (header.size() < kWalHeaderBytes) return 0;
-    const std::uint64_t frame_bytes = kFrameHeaderBytes + big_endian_at(header, kWalPageSizeOffset);
-    return bytes - (bytes - kWalHeaderBytes) % frame_bytes;
-}
-
 Result<std::optional<WalReader>> WalReader::open(ReadAt read) {
     const std::string header = CFSGATE_TRY(read(0, kWalHeaderBytes));
     if (header.empty()) return std::optional<WalReader>();
@@ -61,6 +58,34 @@ Result<std::optional<WalReader>> WalReader::open(ReadAt read) {
         return std::optional<WalReader>();
     }
     return std::optional(std::move(reader));
+}
+
+Result<std::optional<std::uint64_t>> WalReader::find_damage(const ReadAt& read) {
+    using Damage = std::optional<std::uint64_t>;
+    std::optional<WalReader> wal = CFSGATE_TRY(open(read));
+    if (!wal) return CFSGATE_TRY(read(0, 1)).empty() ? Damage() : Damage(0);
+    for (Position next = wal->position_; CFSGATE_TRY(wal->scan(next, nullptr));)
+        wal->position_ = next;
+    return CFSGATE_TRY(wal->has_only_leftovers()) ? Damage()
+                                                  : Damage(wal->offset_of(wal->frames()));
+}
+
+Result<bool> WalReader::has_only_leftovers() const {
+    const auto salts_of = [this](std::uint64_t frame) {
+        return read_(offset_of(frame) + 8, salts_.size());
+    };
+    const std::string first = CFSGATE_TRY(salts_of(frames()));
+    if (first.empty()) return CFSGATE_TRY(read_(offset_of(frames()), 1)).empty();
+    // A reset increments the first salt and replaces the second.
+    const std::uint32_t resets = big_endian_at(salts_, 0) - big_endian_at(first, 0);
+    if (resets == 0 || resets > kLeftoverResetsMax ||
+        big_endian_at(first, 4) == big_endian_at(salts_, 4) || big_endian_at(first, 4) == 0) {
+        return false;
+    }
+    for (std::uint64_t frame = frames() + 1;; ++frame) {
+        const std::string salts = CFSGATE_TRY(salts_of(frame));
+        if (salts.empty() || salts == salts_) return salts.empty();
+    }
 }
 
 /// The size must be a multiple of 8.

@@ -21,11 +21,6 @@ ReadAt read_at_descriptor(int fd, std::string path);
 /// The 32-bit number at `offset`.
 std::uint32_t big_endian_at(std::string_view bytes, std::size_t offset);
 
-inline constexpr std::size_t kWalHeaderBytes = 32;
-
-/// The size of a WAL of `bytes` without a final frame, or a header, that is incomplete.
-std::uint64_t complete_wal_bytes(std::string_view header, std::uint64_t bytes);
-
 /// Reads one *generation* of a WAL: the frames written between two resets. A reset gives the header new
 /// salts, and the next frames overwrite the old ones from the start.
 class WalReader {
@@ -35,6 +30,11 @@ public:
 
     /// Empty if the file has no valid header.
     static Result<std::optional<WalReader>> open(ReadAt read);
+
+    /// SQLite stops at the first invalid frame without an error, and so yields an older state. This
+    /// returns the size of the intact transactions if anything else follows them than the frames of an
+    /// earlier generation. A log that was cut directly after a transaction looks intact.
+    static Result<std::optional<std::uint64_t>> find_damage(const ReadAt& read);
 
     /// Hands over the pages of the next transaction, if all of its frames are valid, and returns the
     /// size of the database in pages after it. Errors: Busy if it was overwritten after some pages were
@@ -61,6 +61,8 @@ private:
     WalReader() = default;
     void add_to_sum(Position& position, std::string_view bytes) const;
     std::uint64_t offset_of(std::uint64_t frame) const;
+    /// Whether the frames after the last transaction that was read are none, or only leftovers.
+    Result<bool> has_only_leftovers() const;
     /// Advances `position` to the end of the next transaction, or as far as the frames are valid.
     Result<std::optional<std::uint32_t>> scan(Position& position, const PageSink* sink) const;
 
