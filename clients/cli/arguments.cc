@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cli/arguments.h"
 
+#include <algorithm>
 #include <array>
 #include <cstdlib>
 #include <optional>
@@ -79,6 +80,19 @@ po::parsed_options resolve_aliases(po::parsed_options parsed, const std::vector<
     return parsed;
 }
 
+/// Takes the leading operands at once. Boost shifts all remaining words for each one, which takes
+/// quadratic time. It also calls this with the single word after an option, to see whether that is
+/// another option, so a single word must not match.
+std::vector<po::option> take_operands(Texts& words) {
+    const auto end =
+        std::ranges::find_if(words, [](const std::string& word) { return word.starts_with('-'); });
+    std::vector<po::option> operands;
+    if (end - words.begin() < 2) return operands;
+    for (auto word = words.begin(); word != end; ++word) operands.emplace_back("", Texts{*word});
+    words.erase(words.begin(), end);
+    return operands;
+}
+
 // --- What files say ---
 
 Result<Settings> find_settings(const po::variables_map& values) {
@@ -144,6 +158,7 @@ std::variant<Arguments, EarlyExit> parse(const Command& command, const Texts& wo
     const auto parsed = po::command_line_parser(words)
                             .options(all)
                             .positional(positions)
+                            .extra_style_parser(take_operands)
                             .style(style::unix_style & ~style::allow_guessing)
                             .run();
     po::store(resolve_aliases(parsed, options), values);

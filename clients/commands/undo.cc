@@ -71,8 +71,9 @@ void print_neighbors(const Arguments& arguments, const responses::Neighbors& nei
 void print_remaining(const Arguments& arguments, EditVersions remaining) {
     const std::string stopped = "stopped at edit " + std::to_string(*remaining.begin());
     if (arguments.has(kDryRun)) {
-        report({kOk, stopped + "; a dry run checks each edit against the current files, so it " +
-                         "cannot preview two edits of one file"});
+        report({kOk, stopped + "; not previewed: " + version_list(remaining) +
+                         "; a dry run checks each edit against the current files, so it cannot " +
+                         "preview two edits of one file"});
         return;
     }
     std::string text = stopped + "; not undone: " + version_list(remaining);
@@ -85,15 +86,23 @@ void print_remaining(const Arguments& arguments, EditVersions remaining) {
 int undo_each(const Arguments& arguments, const EditVersions& versions) {
     std::map<std::uint64_t, responses::Neighbor, std::greater<>> unlisted;
     responses::Neighbors left;
+    EditVersions refused;
     for (auto version = versions.begin(); version != versions.end(); ++version) {
         const UndoOutcome outcome = undo_one(arguments, {.undo = true, .edit_version = *version});
         if (outcome.code != kOk && versions.size() > 1)
             print_remaining(arguments, {version, versions.end()});
-        if (outcome.code != kOk || outcome.would_refuse) return outcome.code;
+        if (outcome.code != kOk) return outcome.code;
+        // An override applies to the whole list, so the preview must show the rest too.
+        if (outcome.would_refuse) refused.insert(*version);
         for (const responses::Neighbor& neighbor : outcome.neighbors.edits) {
             if (!versions.contains(neighbor.version)) unlisted[neighbor.version] = neighbor;
         }
         if (outcome.neighbors.incomplete) left.incomplete = outcome.neighbors.incomplete;
+    }
+    if (!refused.empty()) {
+        if (versions.size() == 1) return kOk;
+        report({kOk, "without an override, the undo would stop at edit " +
+                         std::to_string(*refused.begin())});
     }
     for (const auto& entry : unlisted) left.edits.push_back(entry.second);
     print_neighbors(arguments, left, versions);

@@ -204,7 +204,6 @@ def save_each(daemon, *saves):
 def test_undo_names_its_neighbors_and_offers_to_undo_them(daemon):
     first, second, own, _, last = save_each(
         daemon, ("a", "1"), ("a", "2"), ("b", "3"), ("authkey.pub", "routine"), ("c", "4"))
-    daemon.put("by-cfsgate", b"x")
     preview = daemon.client("undo", "b", "--dry-run", "--json")
     assert f"cfsgate undo --edit {last},{own},{second},{first} --control" in preview.stderr
     save_each(daemon, ("later", "5"))
@@ -218,6 +217,41 @@ def test_undo_names_its_neighbors_and_offers_to_undo_them(daemon):
     rest = cfs.cfsgate(*shlex.split(done.stderr.split("too: cfsgate ")[1]))
     assert (rest.returncode, rest.stderr) == (0, ""), "an undone edit is not left in place"
     assert [path for path in ("a", "b", "c", "later") if exists(daemon, path)] == ["later"]
+
+
+def test_undo_names_the_rest_of_a_loop_of_cfsgate_commands(daemon):
+    save_each(daemon, ("a", "1"), ("b", "2"), ("c", "3"))
+    undo_oracle.await_isolation(daemon)
+    for path in "abc":
+        daemon.request("rm", path=path)
+    offered = undo_oracle.offered_edits(run(daemon, "undo", "c"))
+    assert len(offered) == 2
+    assert "neighboring" not in run(daemon, "undo", "--edit", ",".join(map(str, offered)))
+    assert [text(daemon, path) for path in "abc"] == ["1\n", "2\n", "3\n"]
+
+
+def test_undo_names_the_rest_of_a_list_of_undos_but_not_the_mistakes(daemon):
+    versions = save_each(daemon, ("a", "1"), ("b", "2"), ("c", "3"))
+    run(daemon, "undo", "--edit", ",".join(map(str, versions)))
+    undos = [edit["version"] for edit in daemon.request("history", count=3)["edits"]]
+    assert undo_oracle.offered_edits(run(daemon, "undo", "a")) == undos[1:]
+
+
+def test_a_dry_run_previews_a_whole_list_or_names_the_rest(daemon):
+    def resize(size):
+        temporary = daemon.path(f"{GUEST}.tmp.{os.getpid()}")
+        cfs.write(temporary, f"scsi0: local:100/vm-100-disk-0.raw,size={size}\n".encode())
+        os.rename(temporary, daemon.path(GUEST))
+    resize("8G")
+    oldest, older = save_each(daemon, ("a", "1"), ("b", "2"))
+    resize("16G")
+    newer = daemon.request("history", count=1)["edits"][0]["version"]
+    preview = ("undo", "--dry-run", "--edit", f"{newer},{older},{oldest}")
+    said = run(daemon, *preview)
+    assert "would refuse" in said and f"would stop at edit {newer}" in said
+    assert "delete a\n" in said and "delete b\n" in said
+    daemon.put("b", b"changed")
+    assert f"not previewed: {older},{oldest};" in run(daemon, *preview, code=1)
 
 
 def test_a_terminal_is_asked_if_a_neighbor_changed_another_file(daemon):
@@ -539,6 +573,12 @@ def test_a_rollback_that_waits_for_a_lock_is_reported_and_can_be_confirmed(daemo
     assert "holds the lock" in run(daemon, "status", code=1)
     run(daemon, "confirm")
     assert text(daemon, "storage.cfg") == "new\n"
+
+
+def test_a_trial_of_too_many_paths_is_refused_without_long_computation(daemon):
+    before = os.times().children_user
+    assert "more than 10000 paths" in run(daemon, "try", *map(str, range(50_000)), code=1)
+    assert os.times().children_user - before < 3
 
 
 def test_a_confirmed_trial_stays(daemon):

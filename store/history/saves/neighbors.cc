@@ -31,6 +31,12 @@ Result<EntryState> current_entry_state(const CurrentEntry& current, const std::s
     return entry_state(save.after, digest_saves({save}).front().after_facts);
 }
 
+/// Whether the change-set engine has made it, as for undo and restore.
+bool is_planned_edit(const Edit& edit) {
+    return edit.origin.door == Door::Command &&
+           edit.origin.mark.extent == OperationMark::Extent::Operation;
+}
+
 /// Collects the chain around one edit.
 class NeighborChain {
 public:
@@ -47,8 +53,10 @@ public:
             begin_ - other.time > (is_same_node ? kNeighborGapSeconds : kNeighborSkewSeconds)) {
             return false;
         }
-        if (!is_same_node || other.sequence == edit_.sequence || other.origin.door == Door::Command)
+        if (!is_same_node || other.sequence == edit_.sequence ||
+            is_planned_edit(other) != is_planned_edit(edit_)) {
             return true;
+        }
         Link link = link_of(other);
         if (link.neighbor.files.empty()) return true;
         if (is_earlier && earlier_++ == kNeighborsMax) {
@@ -156,7 +164,6 @@ private:
 
 Result<Neighbors> find_neighbors(const SaveSource& source, const Edit& edit,
                                  const CurrentEntry& current) {
-    if (edit.origin.door == Door::Command) return Neighbors();
     const auto until = static_cast<std::uint32_t>(
         std::min<std::int64_t>(edit.time + kNeighborHorizonSeconds, UINT32_MAX));
     EditSearch search = CFSGATE_TRY(

@@ -41,8 +41,9 @@ struct Neighbors {
 /// The type and content that a path has in the current tree; none if it is missing.
 using CurrentEntry = std::function<Result<std::optional<SavedEntry>>(const std::string& path)>;
 
-/// Omits edits of routine files, and those that have been reverted. cfsgate's own edits have known
-/// boundaries, so they neither have neighbors nor count as such. Errors: those of reading history.
+/// Omits edits of routine files, and those that have been reverted. A repair, such as an undo or a
+/// restore, is no part of the mistake before it, so repairs are neighbors only of each other.
+/// Errors: those of reading history.
 Result<Neighbors> find_neighbors(const SaveSource& source, const Edit& edit,
                                  const CurrentEntry& current);
 
