@@ -31,6 +31,7 @@ void print_text(const json& answer) {
     const auto checked = responses::decode<responses::Checked>(answer);
     const bool whole = checked.scope == "directory";
     for (const auto& finding : checked.findings) print_line(finding.where + ": " + finding.what);
+    for (const auto& note : checked.notes) print_line("note: " + note.where + ": " + note.what);
     print_line(counted(checked.findings.size(), "finding") + " in " +
                (whole ? "the store" : "the current state of the running daemon") + ": version " +
                std::to_string(checked.version) + ", " + std::to_string(checked.entries) +
@@ -100,7 +101,9 @@ const DeclaredCommand kCheckCommand({
     .summary = "Check the store for corruption",
     .description =
         "Changes nothing. Checks the current state if the daemon is running, and also the journal "
-        "and snapshots if it is stopped. Exits with 1 if it finds a problem.",
+        "and snapshots if it is stopped. Exits with 1 if it finds a problem. Notes name the "
+        "unreadable parts of the journal, and files with which pmxcfs cannot start; they do not "
+        "change the exit code.",
     .examples = {"cfsgate check", "cfsgate check --state /mnt/old/var/lib/pve-cluster"},
     .run = run_check,
     .listed = {Section::Backup, 4},

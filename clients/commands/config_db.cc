@@ -11,8 +11,10 @@
 #include "clients/terminal/output.h"
 #include "store/base/directories.h"
 #include "store/config_db/known_config_db.h"
+#include "store/config_db/live_database.h"
 #include "store/live/create.h"
 #include "store/rescue/backup.h"
+#include "store/rescue/checker.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -43,6 +45,8 @@ void print_converted(const Arguments& arguments, const std::string& place, const
 
 Result<int> run_import(const Arguments& arguments) {
     const std::string& file = arguments.operands[0];
+    // A stopped pmxcfs and an export leave no WAL, so a missing one needs no note here.
+    CFSGATE_TRY(store::check_copied_wal(file));
     const auto database = CFSGATE_TRY(store::read_config_db(file));
     CFSGATE_TRY(make_directory(arguments.state, 0700));
     const OfflineAccess access = lock_state(arguments);
@@ -93,9 +97,12 @@ Result<int> run_export(const Arguments& arguments) {
     }
     // A disk that hangs must not keep the store's lock.
     if (!is_own) offline.lock.reset();
+    const auto obstacles = CFSGATE_TRY(store::find_pmxcfs_obstacles(state.tree));
     const auto written = CFSGATE_TRY(export_tree(arguments.state, file, state));
     print_converted(arguments, file, "wrote", written);
-    return loses ? kLost : kOk;
+    for (const store::Finding& obstacle : obstacles)
+        report({kLost, "warning: " + obstacle.where + ": " + obstacle.what + ", and export again"});
+    return loses || !obstacles.empty() ? kLost : kOk;
 }
 
 }  // namespace
@@ -117,7 +124,7 @@ const DeclaredCommand kExportCommand({
     .summary = "Write the current state as a pmxcfs config.db",
     .description =
         "FILE must not exist. Works whether or not the daemon is running. Exits with 5 if the "
-        "store is corrupt and the file may be incomplete.",
+        "store is corrupt and the file may be incomplete, or if pmxcfs cannot start with it.",
     .examples = {"cfsgate export /root/config.db"},
     .run = run_export,
     .listed = {Section::Backup, 8},

@@ -161,7 +161,8 @@ std::string action_line(const responses::EditedFile& file) {
 
 std::string edit_message(std::span<const responses::EditedFile> files) {
     const responses::EditedFile& edit = files.front();
-    std::string text = edit.transferred ? "state transfer" : action_line(edit);
+    const char* const net_result = edit.gap ? "gap in history" : "state transfer";
+    std::string text = edit.transferred ? net_result : action_line(edit);
     if (!edit.transferred && files.size() > 1)
         text += " and " + std::to_string(files.size() - 1) + " more";
     text += "\n\n";

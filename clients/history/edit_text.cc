@@ -77,10 +77,11 @@ TableRow edit_row(const responses::EditedFile& edit) {
     std::string path = edit.path + (is_directory ? "/" : "");
     if (edit.moved_from) path = *edit.moved_from + " -> " + path;
     if (edit.moved_to) path += " -> " + *edit.moved_to;
+    const char* const net_result = edit.gap ? "gap in history" : "state transfer";
     return {std::to_string(edit.version),
             time_text(edit.time),
             or_dash(edit.node_name.value_or("")),
-            edit.transferred ? "state transfer" : or_dash(who_text(edit)),
+            edit.transferred ? net_result : or_dash(who_text(edit)),
             edit.what,
             path};
 }

@@ -115,6 +115,7 @@ struct Differences {
 struct EditedFile : Occurrence, Difference {
     /// Of the whole edit.
     bool transferred = false;
+    std::optional<bool> gap;  ///< set if it is `transferred` because history lacks the single edits
     std::optional<bool> inferred;
     std::optional<std::uint64_t> files;
     std::uint32_t open_seconds = 0;  ///< for this long, a further save is likely to continue it
@@ -130,9 +131,10 @@ struct EditedFile : Occurrence, Difference {
     std::optional<bool> hidden;       ///< set if the contents are omitted as credentials
     std::optional<std::string> diff;  ///< added by `watch --saves -p`
 
-    CFSGATE_FIELDS(base(Occurrence), base(Difference), transferred, if_set(inferred), if_set(files),
-                   open_seconds, if_set(other_files), if_set(other_paths), if_set(moved_to),
-                   previous, if_set(previous_version), saves, locked, if_set(hidden), if_set(diff));
+    CFSGATE_FIELDS(base(Occurrence), base(Difference), transferred, if_set(gap), if_set(inferred),
+                   if_set(files), open_seconds, if_set(other_files), if_set(other_paths),
+                   if_set(moved_to), previous, if_set(previous_version), saves, locked,
+                   if_set(hidden), if_set(diff));
 };
 
 struct Edits {

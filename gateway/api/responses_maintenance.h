@@ -113,8 +113,9 @@ struct Checked {
     std::uint64_t version = 0;
     std::string checksum;
     std::vector<store::Finding> findings = {};
+    std::vector<store::Finding> notes = {};  ///< they need no repair of the store
 
-    CFSGATE_FIELDS(scope, entries, bytes, version, checksum, findings);
+    CFSGATE_FIELDS(scope, entries, bytes, version, checksum, findings, notes);
 };
 
 struct Metrics {

@@ -100,7 +100,8 @@ responses::BackedUp describe_backup(const store::BackupHeader& header) {
 
 responses::Checked describe_check(const store::CheckReport& report, const char* scope) {
     return {scope,          report.entries,       report.content_bytes,
-            report.version, report.tree_checksum, report.findings};
+            report.version, report.tree_checksum, report.findings,
+            report.notes};
 }
 
 responses::Position describe_position(const store::HistoryPoint& point) {

@@ -9,6 +9,7 @@
 #include "store/base/files.h"
 #include "store/base/random_secret.h"
 #include "store/files/snapshot.h"
+#include "store/history/saves/gap.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
@@ -70,6 +71,7 @@ void describe_edit(const Source& source, const store::Edit& edit, const requests
     shared.node_name = edit.transferred ? "" : source.name_of(edit.node);
     shared.by = describe_author(edit.origin);
     shared.transferred = edit.transferred;
+    if (store::is_gap_origin(edit.origin)) shared.gap = true;
     shared.inferred = edit.is_inferred();
     shared.files = edit.files.size();
     if (const auto& others = edit.other_paths; !others.empty()) {

@@ -14,6 +14,7 @@
 #include "store/config_db/known_config_db.h"
 #include "store/files/disk_space.h"
 #include "store/files/file_io.h"
+#include "store/history/saves/gap.h"
 #include "store/live/create.h"
 
 namespace cfsgate::gateway::shadow {
@@ -193,7 +194,7 @@ Status Follower::attach() {
                                      detached_because_;
             log_->warn("gap in the history from {}", text);
             tally_.add_gap({system_wall_clock()(), text});
-            CFSGATE_TRY(adopt(std::move(found->tree), "pmxcfs after a gap"));
+            CFSGATE_TRY(adopt(std::move(found->tree), store::kShadowGapSource));
         }
     }
     database_ = std::move(found->database);

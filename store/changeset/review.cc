@@ -302,7 +302,8 @@ private:
         if (proposal_.hand_edit_time || present == wanted || !has_guest_settings(guest, present))
             return;
         leave(path, "that version is from the middle of an operation (lock: " + lock +
-                        "); choose one before or after it");
+                        "); choose one before or after it, or empty the guest's file and then " +
+                        "restore that version with its lock");
     }
 
     void keep_used_storages() {

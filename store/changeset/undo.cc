@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "store/base/shell_operand.h"
+#include "store/history/saves/gap.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
@@ -121,6 +122,12 @@ private:
             return refuse(Errno::Invalid,
                           "too much was written around it to find its beginning; choose a version "
                           "from cfsgate history and restore it");
+        }
+        if (is_gap_origin(edit_.origin)) {
+            return refuse(Errno::Invalid,
+                          "it is the net result of a gap in the history, and may stand for several "
+                          "edits; to return to the state before the gap: " +
+                              restore_command(edit_.files.front()));
         }
         if (edit_.transferred) {
             return refuse(

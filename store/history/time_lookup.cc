@@ -34,6 +34,7 @@ void TimeLookup::add(Sequence sequence, std::uint32_t time, Record record) {
         open_ = sequence;
     } else if (time > time_) {
         if (record == Record::Transfer && open_ && !passed_) before_transfer_ = open_;
+        if (record == Record::Bridge && open_ && !passed_) before_bridge_ = open_;
         passed_ = true;
         if (is_change) close();
     } else if (is_change || (open_ ? !passed_ : matches_.empty() && !passed_)) {
@@ -70,6 +71,12 @@ Result<Sequence> TimeLookup::finish() {
                     "journal record " + std::to_string(unreadable_->value()) +
                         " cannot be read, so the state at that time is unknown; list the available "
                         "versions with cfsgate log or cfsgate snapshot list");
+    }
+    if (before_bridge_) {
+        return fail(Errno::NotFound,
+                    "that time may lie in a gap in the history; select the last state before the "
+                    "gap with the position #" +
+                        std::to_string(before_bridge_->value()));
     }
     if (before_transfer_) {
         return fail(Errno::NotFound,

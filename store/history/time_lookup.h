@@ -20,7 +20,8 @@ public:
     /// `start` is the oldest state, and `start_matches` whether it can have existed at `time`.
     TimeLookup(std::uint32_t time, std::uint32_t now, Sequence start, bool start_matches);
 
-    enum class Record : std::uint8_t { Change, Runtime, Transfer };
+    /// A Bridge is the net result of a gap (saves/gap.h).
+    enum class Record : std::uint8_t { Change, Runtime, Transfer, Bridge };
     void add(Sequence sequence, std::uint32_t time, Record record);
     /// Records from `first` on are missing, up to the next one that is added.
     void add_gap(Sequence first);
@@ -35,8 +36,8 @@ public:
     /// Whether a state matches that no later change has ended.
     bool has_open_match() const { return open_.has_value(); }
 
-    /// Errors: NotFound if the time precedes the history, or a transfer has skipped it; Invalid if
-    /// several states match, naming them; Corrupt if the state may lie in a gap.
+    /// Errors: NotFound if the time precedes the history, or a transfer or a bridge has skipped it;
+    /// Invalid if several states match, naming them; Corrupt if the state may lie in a gap.
     Result<Sequence> finish();
 
 private:
@@ -53,6 +54,7 @@ private:
     std::optional<Sequence> gap_;  ///< directly after `open_`
     std::optional<Sequence> unreadable_;
     std::optional<Sequence> before_transfer_;
+    std::optional<Sequence> before_bridge_;
     std::vector<Sequence> matches_;
 };
 

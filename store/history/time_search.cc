@@ -9,6 +9,7 @@
 #include "store/files/file_io.h"
 #include "store/files/snapshot.h"
 #include "store/history/history.h"
+#include "store/history/saves/gap.h"
 #include "store/history/saves/save_cursor.h"
 #include "store/history/segment_summary.h"
 #include "store/history/time_lookup.h"
@@ -21,7 +22,10 @@ TimeLookup::Record kind_of_record(const HistoryRecord& record) {
     const auto is_runtime = [](const std::string& path) {
         return classify_path(path) == PathClass::Runtime;
     };
-    if (record.removed + record.put > 0) return TimeLookup::Record::Transfer;
+    if (record.removed + record.put > 0) {
+        return record.from == kShadowGapSource ? TimeLookup::Record::Bridge
+                                               : TimeLookup::Record::Transfer;
+    }
     const bool renames = record.kind == HistoryRecord::Kind::Rename;
     return is_runtime(record.path) && (!renames || is_runtime(record.target))
                ? TimeLookup::Record::Runtime
@@ -50,8 +54,9 @@ Result<Sequence> add_saves(SaveCursor& cursor, Sequence upto, TimeLookup& lookup
         if (jumps) lookup.add(save.from.sequence, save.from.time, TimeLookup::Record::Runtime);
         if (jumps && save.from.sequence.value() + 1 < save.sequence.value())
             lookup.add_gap(Sequence(save.from.sequence.value() + 1));
-        lookup.add(save.sequence, save.stamp.time,
-                   jumps ? TimeLookup::Record::Transfer : TimeLookup::Record::Change);
+        const auto jump =
+            is_gap_origin(save.origin) ? TimeLookup::Record::Bridge : TimeLookup::Record::Transfer;
+        lookup.add(save.sequence, save.stamp.time, jumps ? jump : TimeLookup::Record::Change);
         return false;
     };
     const SaveFilter each{.save = add, .with_content = false};

@@ -123,6 +123,25 @@ Result<std::string> encode_tree(BackupHeader& header, const ReadView& view,
     return out.take();
 }
 
+/// Says what a file that is not a backup appears to be, and how to use it.
+std::string_view describe_other_file(std::string_view bytes) {
+    constexpr std::size_t kTarMagicOffset = 257;
+    const auto starts_with_any = [&](std::initializer_list<std::string_view> magics) {
+        return std::ranges::any_of(magics, [&](auto magic) { return bytes.starts_with(magic); });
+    };
+    if (bytes.empty()) return "the file is empty";
+    // gzip, zstd, xz, bzip2 and zip
+    if (starts_with_any({"\037\213", "(\265/\375", "\3757zXZ", "BZh", "PK\3\4"}))
+        return "it is compressed; unpack it first";
+    if (bytes.substr(std::min(kTarMagicOffset, bytes.size())).starts_with("ustar"))
+        return "it is a tar archive; unpack it first";
+    if (starts_with_any({"PRAGMA ", "BEGIN TRANSACTION", "CREATE TABLE"}))
+        return "it is an SQL dump; load it first, with sqlite3 NEW.db <FILE";
+    if (bytes.starts_with("SQLite format 3"))
+        return "it is an SQLite database; use cfsgate restore --from, or cfsgate import";
+    return "its format is unknown, or its first bytes are corrupt";
+}
+
 Status check_absent(const BackupTarget& target) {
     struct stat info{};
     if (::lstat(target.file.c_str(), &info) != 0) return {};
@@ -165,8 +184,10 @@ Status save_backup(const BackupTarget& target, std::string_view bytes) {
 Result<Backup> decode_backup(std::string_view bytes, const std::string& path) {
     const auto damaged = [&](const char* what) { return fail(Errno::Corrupt, path + ": " + what); };
     ByteReader start(bytes);
-    if (start.take_bytes(kBackupMagic.size()) != kBackupMagic)
-        return damaged("not a cfsgate backup");
+    if (start.take_bytes(kBackupMagic.size()) != kBackupMagic) {
+        return fail(Errno::Corrupt,
+                    path + ": not a cfsgate backup: " + std::string(describe_other_file(bytes)));
+    }
     const auto format = start.take<std::uint32_t>();
     if (start.remaining() < sizeof(Digest)) return damaged("truncated");
     const std::string_view body = bytes.substr(0, bytes.size() - sizeof(Digest));

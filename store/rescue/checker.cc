@@ -10,8 +10,10 @@
 #include "store/files/journal_reader.h"
 #include "store/files/snapshot.h"
 #include "store/files/state_file.h"
+#include "store/history/history.h"
 #include "store/history/saves/save_log.h"
 #include "store/model/digest.h"
+#include "store/model/path.h"
 #include "store/model/tree_shape.h"
 #include "store/recovery/leftovers.h"
 #include "store/recovery/plan.h"
@@ -26,6 +28,7 @@ public:
     TreeCheck(const ReadView& view, CheckReport& report) : view_(view), report_(report) {}
 
     Status run() {
+        const std::size_t earlier_findings = report_.findings.size();
         Sha256 sum;
         TreeShape shape;
         CFSGATE_TRY(view_.for_each([&](const Inode& inode, std::string_view content) -> Status {
@@ -52,7 +55,12 @@ public:
             say("the store", "counts " + std::to_string(view_.usage().content_bytes) +
                                  " bytes but contains " + std::to_string(report_.content_bytes));
         }
-        return check_names();
+        CFSGATE_TRY(check_names());
+        // The search relies on the tree's shape.
+        if (report_.findings.size() > earlier_findings) return {};
+        for (Finding& obstacle : CFSGATE_TRY(find_pmxcfs_obstacles(view_)))
+            report_.notes.push_back(std::move(obstacle));
+        return {};
     }
 
     /// Finds records that belong to no entry, which a walk through the tree never meets. After run().
@@ -224,7 +232,43 @@ Result<Sequence> check_history(const std::string& directory, const StateFile& st
     return last;
 }
 
+/// The gaps that `cfsgate log` reports. They are no findings, because a start has continued after them.
+void note_journal_gaps(const std::string& directory, CheckReport& report) {
+    // No entry has this name, so the search reads every record and keeps only state transfers.
+    const HistoryQuery everything{.path = "..", .oldest_first = true, .most = SIZE_MAX};
+    std::vector<HistoryGap> gaps;
+    const auto history = History::open(directory);
+    const auto read = history ? history->find(everything, &gaps) : tl::unexpected(history.error());
+    if (!read)
+        report.notes.push_back({"the journal", "cannot search for gaps: " + read.error().detail});
+    for (const HistoryGap& gap : gaps) {
+        const std::string from = gap.first == Sequence() ? "up" : std::to_string(gap.first.value());
+        report.notes.push_back(
+            {"the journal", "records " + from + " to " + std::to_string(gap.last.value()) +
+                                " are corrupt or missing, so history has a gap there"});
+    }
+}
+
 }  // namespace
+
+Result<std::vector<Finding>> find_pmxcfs_obstacles(const ReadView& view) {
+    std::vector<Finding> found;
+    CFSGATE_TRY(view.for_each_header([&](const Inode& inode) -> Status {
+        // pmxcfs builds its guest list at each start, and fails if it cannot list a guest directory.
+        const auto is_guest_directory = [](const std::string& path) {
+            return parse_guest_path(path + "/100.conf").has_value();
+        };
+        if (inode.is_directory() || !is_guest_directory("nodes/n/" + inode.name)) return {};
+        const std::string path = CFSGATE_TRY(view.path_of(inode.number));
+        if (is_guest_directory(path)) {
+            found.push_back({path,
+                             "is a file instead of a directory, so pmxcfs cannot start with this "
+                             "state; rename or delete the file"});
+        }
+        return {};
+    }));
+    return found;
+}
 
 Result<CheckReport> check_tree(const ReadView& view) {
     CheckReport report;
@@ -252,6 +296,7 @@ Status check_saves(const PastSource& source, CheckReport& report) {
         if (!saves && !is_damage(saves.error())) return tl::unexpected(saves.error());
         if (!saves) report.findings.push_back({part.file, saves.error().detail + advice});
     }
+    note_journal_gaps(source.directory, report);
     return {};
 }
 

@@ -16,6 +16,8 @@ struct PastSource;
 
 struct CheckReport {
     std::vector<Finding> findings;  ///< empty: clean
+    /// What is worth knowing, but needs no repair of the store.
+    std::vector<Finding> notes;
     std::uint64_t entries = 0;
     std::uint64_t content_bytes = 0;
     std::uint64_t version = 0;
@@ -29,7 +31,11 @@ struct CheckReport {
 /// The tree alone, in one view: safe while the daemon runs.
 Result<CheckReport> check_tree(const ReadView& view);
 
-/// Reads all of the condensed history. Safe while the daemon runs, under a HistoryPin.
+/// The entries that are valid here, but with which pmxcfs cannot start, each with its remedy.
+Result<std::vector<Finding>> find_pmxcfs_obstacles(const ReadView& view);
+
+/// Reads all of the condensed history, and notes the gaps in the journal. Safe while the daemon runs,
+/// under a HistoryPin.
 Status check_saves(const PastSource& source, CheckReport& report);
 
 /// Whether this program knows the formats of the store there. Safe while a daemon uses it; reads the state file and one

@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Host files in a backup, and a backup as the source of show, diff, checkout and restore."""
+import bz2
 import contextlib
+import gzip
 import hashlib
 import json
+import lzma
 import os
 import pathlib
 import shutil
@@ -192,6 +195,93 @@ def test_a_copy_of_a_database_is_read_with_its_wal_and_not_changed(make_daemon, 
     assert cut.returncode == 1 and "to 32 bytes" in cut.stderr and daemon.get("f") == b"new"
     os.unlink(copy / "config.db-wal")
     assert "lacks the latest changes" in daemon.client("restore", *source, "f").stderr
+
+
+FRAME_BYTES = 24 + 4096
+
+
+def frame_at(number):
+    return 32 + number * FRAME_BYTES
+
+
+@pytest.fixture
+def reused_wal(tmp_path, target):
+    """The WAL of a copy whose file "f" holds "3". It has three transactions of one frame each, and
+    then seven frames of the previous generation."""
+    cfs.make_database(target / "config.db", [(2, 0, 8, "f", b"old")])
+    with contextlib.closing(sqlite3.connect(target / "config.db", isolation_level=None)) as writer:
+        writer.execute("PRAGMA journal_mode=WAL")
+        for contents in ("abcdefghij", "123"):
+            writer.execute("PRAGMA wal_checkpoint(RESTART)")
+            for content in contents:
+                writer.execute("UPDATE tree SET data = ? WHERE name = 'f'", (content.encode(),))
+        wal = shutil.copytree(target, tmp_path / "copy") / "config.db-wal"
+    assert wal.stat().st_size == frame_at(10)
+    return wal
+
+
+@pytest.mark.parametrize("size", [frame_at(10), frame_at(3), frame_at(3) + 100, frame_at(8) + 1])
+def test_frames_of_an_earlier_generation_are_no_damage(reused_wal, size):
+    os.truncate(reused_wal, size)
+    assert run("show", "--from", reused_wal.with_name("config.db"), "f") == "3"
+
+
+def flipped(offset):
+    return lambda wal: wal[:offset] + bytes([wal[offset] ^ 1]) + wal[offset + 1:]
+
+
+def replaced_frame(number, source):
+    return lambda wal: wal[:frame_at(number)] + source(wal) + wal[frame_at(number + 1):]
+
+
+@pytest.mark.parametrize("damage, intact", [
+    pytest.param(flipped(17), 0, id="header"),
+    pytest.param(flipped(frame_at(1) + 2000), frame_at(1), id="page"),
+    pytest.param(flipped(frame_at(2) + 2000), frame_at(2), id="last page"),
+    pytest.param(flipped(frame_at(2) + 11), frame_at(2), id="last salt"),
+    pytest.param(replaced_frame(2, lambda _: bytes(FRAME_BYTES)), frame_at(2), id="zeros"),
+    pytest.param(replaced_frame(1, lambda wal: wal[frame_at(9):]), frame_at(1), id="lost write"),
+    pytest.param(lambda wal: wal[:frame_at(2) + 5], frame_at(2), id="cut frame header"),
+    pytest.param(lambda wal: wal[:frame_at(2) + 2000], frame_at(2), id="cut page")])
+def test_a_damaged_wal_is_refused_until_it_is_truncated(reused_wal, tmp_path, damage, intact):
+    reused_wal.write_bytes(damage(reused_wal.read_bytes()))
+    link = tmp_path / "link"
+    link.symlink_to(reused_wal.with_name("config.db"))
+    for words in (("show", "--from", link, "f"), ("import", link, "--state", tmp_path / "state")):
+        assert f"to {intact} bytes" in run(*words, code=1)
+    os.truncate(reused_wal, intact)
+    shown = cfs.cfsgate("show", "--from", link, "f", check=True).stdout
+    assert shown == {0: "j", frame_at(1): "1", frame_at(2): "2"}[intact]
+
+
+def test_a_file_that_is_no_backup_is_identified(tmp_path):
+    database = SAMPLE.parent.parent / "pmxcfs-9.1.6/config.db"
+    with contextlib.closing(sqlite3.connect(shutil.copy(database, tmp_path))) as connection:
+        dump = "\n".join(connection.iterdump()).encode()
+    archive = pathlib.Path(shutil.make_archive(tmp_path / "archive", "tar", database.parent))
+    for content, hint in [*((module.compress(dump), "compressed") for module in (gzip, bz2, lzma)),
+                          (archive.read_bytes(), "tar archive"), (dump, "SQL dump"),
+                          (b"", "empty"), (b"text", "format is unknown")]:
+        (tmp_path / "file").write_bytes(content)
+        assert hint in run("show", "--from", tmp_path / "file", "f", code=1)
+    assert "restore --from" in run("backup", "--check", database, code=1)
+
+
+@pytest.mark.parametrize("name", ["qemu-server", "lxc", "openvz"])
+def test_export_and_check_name_a_file_with_which_pmxcfs_cannot_start(make_daemon, tmp_path, name):
+    daemon = make_daemon().start()
+    for directory in ("nodes/n2/sub", "nodes/no_node"):
+        os.makedirs(daemon.path(directory))
+        daemon.put(f"{directory}/{name}", b"harmless")
+    daemon.client("export", tmp_path / "valid.db")
+    daemon.put(f"nodes/n2/{name}", b"memory: 32\n")
+    for file in (tmp_path / "running.db", tmp_path / "stopped.db"):
+        done = daemon.client("export", file, check=False)
+        assert done.returncode == 5 and f"nodes/n2/{name}: " in done.stderr and file.exists()
+        notes = json.loads(daemon.client("check", "--json").stdout)["notes"]
+        assert [note["where"] for note in notes] == [f"nodes/n2/{name}"]
+        if file.name == "running.db":
+            daemon.stop()
 
 
 def test_an_unusable_database_or_directory_changes_nothing(make_daemon, tmp_path):

@@ -634,3 +634,26 @@ def test_the_guard_keeps_what_goes_in_masses(daemon):
     expect_listing(daemon, before)
     daemon.restart()
     assert ask(daemon, "show", f"nodes/pve1/firewall/7.fw@{guard['snapshot']}").stdout == "7"
+
+
+def test_edits_that_a_corrupt_journal_has_cost_are_a_gap(daemon):
+    daemon.put("file", b"first")
+    daemon.put("other", b"MARKER")
+    for content in (b"second", b"third"):
+        daemon.put("file", content)
+    daemon.stop()
+    assert ask_json(daemon, "check")["notes"] == []
+    segment, = glob.glob(f"{daemon.state}/journal.*")
+    cfs.write(segment, cfs.read(segment).replace(b"MARKER", b"XXXXXX"))
+    daemon.start()
+
+    newer, older = ask(daemon, "history", "file").stdout.splitlines()
+    assert "gap in history" in newer and "gap" not in older
+    refused = ask(daemon, "undo", "file", check=False)
+    assert refused.returncode == 1 and "before the gap: cfsgate restore" in refused.stderr
+    gap, = daemon.request("log")["gaps"]
+    note = f"note: the journal: records {gap['first']} to {gap['last']} are corrupt"
+    assert note in ask(daemon, "check").stdout
+    daemon.stop()
+    assert note in ask(daemon, "check").stdout
+    daemon.start()

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """`cfsgate mount-nfs` with the kernel's NFS client, in a guest."""
+import ctypes
 import os
+import pathlib
+import re
 import subprocess
 
 import pytest
@@ -50,6 +53,19 @@ def test_mounts_and_unmounts(daemon, place):
     assert (done.returncode, "already mounted" in done.stderr) == (1, True)
     assert mount_nfs(daemon, "--unmount", place).stdout == ""
     assert not cfs.mounts_at(place)
+
+
+def test_the_kernel_accepts_the_options_of_the_manual_without_mount_nfs(daemon, place):
+    """As Docker mounts a volume: generic options become flags, and the address comes first."""
+    manual = (pathlib.Path(cfs.HERE).parents[1] / "docs/exports.md").read_text()
+    listed, = re.findall(r"^mount -t nfs .* -o (\S+)$", manual, re.M)
+    options = [option for option in listed.replace("12049", str(daemon.port)).split(",")
+               if option not in ("sync", "nosuid", "nodev")]
+    data = ",".join([f"addr={kernel_client.ADDRESS}", *options]).encode()
+    libc = ctypes.CDLL(None, use_errno=True)
+    result = libc.mount(b":/etc/pve", place.encode(), b"nfs", ctypes.c_ulong(0), data)
+    assert result == 0, f"errno {ctypes.get_errno()}"
+    assert [kind for _, kind in cfs.mounts_at(place)] == ["nfs"]
 
 
 def test_read_only_and_further_options(daemon, place):

@@ -112,11 +112,17 @@ def test_missed_resets_are_one_gap(pair):
     shadow, writer = pair
     salt = wal_salt(writer)
     with paused(shadow):
+        missed = time.time()
+        cfs.wait_for(lambda: time.time() > missed + 1.1, "the next second")
         while wal_salt(writer) < salt + 2:
             writer.write("large", os.urandom(500_000))
     assert summary(shadow)["gaps"] == 1
     check_history(shadow, writer)
     assert "the WAL was" in shadow.counts()["last_gaps"][0]["text"]
+    assert "gap in history" in shadow.client("history", "large").stdout.splitlines()[0]
+    assert "before the gap" in shadow.client("undo", "large", check=False).stderr
+    moment = time.strftime("%F %T", time.localtime(missed))
+    assert "may lie in a gap" in shadow.client("show", f"first@{moment}", check=False).stderr
 
 
 def test_a_restart_of_either_side_leaves_no_gap(pair):

@@ -95,7 +95,8 @@ def test_an_unfinished_operation_replaces_settings_only_to_undo_an_edit_by_hand(
     host.snapshot()
     host.put(VM, "cores: 2\n")
     assert "middle of an operation" in host.run("restore", "nodes@then")
-    assert "middle of an operation" in host.run("restore", VM + "@then", "--force", code=1)
+    said = host.run("restore", VM + "@then", "--force", code=1)
+    assert "middle of an operation" in said and "empty the guest's file" in said
     assert host.text(VM) == "cores: 2\n"
     host.put(VM, "")
     host.run("restore", "nodes@then")

@@ -102,7 +102,7 @@ function editItem(files, query) {
   const [edit] = files;
   const filter = (values, text) => link(historyUrl({ ...query, before: [], ...values }), text);
   const facts = [
-    edit.transferred ? t("edit.transferred") : edit.by && filter({ author: authorOf(edit.by) }, whoText(edit)),
+    edit.gap ? t("edit.after_gap") : edit.transferred ? t("edit.transferred") : edit.by && filter({ author: authorOf(edit.by) }, whoText(edit)),
     edit.node_name && filter({ node: edit.node_name }, edit.node_name),
     timeText(edit.time),
     t("edit.version", { version: edit.version }),

@@ -156,6 +156,7 @@ export default {
   "edit.modify": "changed {path}",
   "edit.delete": "deleted {path}",
   "edit.move": "moved {path}",
+  "edit.after_gap": "gap in history",
   "edit.transferred": "state transfer",
   "edit.undo": "Undo",
   "edit.revert": "Restore the previous version",

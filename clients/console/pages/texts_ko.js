@@ -157,6 +157,7 @@ export default {
   "edit.modify": "{path} 수정",
   "edit.delete": "{path} 삭제",
   "edit.move": "{path} 이동",
+  "edit.after_gap": "이력 누락",
   "edit.transferred": "상태 전송",
   "edit.undo": "실행 취소",
   "edit.revert": "이전 버전 복원",

@@ -11,6 +11,7 @@
 #include "gateway/api/responses_edits.h"
 #include "store/base/numbers.h"
 #include "store/base/quoting.h"
+#include "store/history/saves/gap.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
@@ -48,7 +49,9 @@ std::string audited_user(const store::Origin& origin) {
 }
 
 std::string headline(const store::Edit& edit, const std::string& node) {
-    std::string line = (edit.transferred ? "state transfer " : "edit ") +
+    const char* const net_result =
+        store::is_gap_origin(edit.origin) ? "gap in history " : "state transfer ";
+    std::string line = (edit.transferred ? net_result : "edit ") +
                        std::to_string(edit.version.value()) + " on " + as_word(node);
     const std::string user = audited_user(edit.origin);
     if (!user.empty()) {

@@ -10,6 +10,7 @@
 #include "store/files/file_io.h"
 #include "store/files/journal_reader.h"
 #include "store/history/past_tree.h"
+#include "store/history/saves/gap.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
 
@@ -105,6 +106,7 @@ Status SaveTracker::advance(Sequence upto, const Sink& sink) {
             if (!is_missing_history(loaded.error())) return loaded;
         }
         if (saves.empty()) return replayed;
+        for (Save& save : saves) save.origin = gap_origin();
         CFSGATE_TRY(sink(saves));
     }
 }
@@ -210,7 +212,12 @@ Status SaveTracker::apply_transfer(Sequence sequence, TakeoverRecord record,
     record.index = kUncheckedIndex;
     MemoryTree tree = tree_;
     CFSGATE_TRY(replay_takeover(tree, record));
-    return jump(std::move(tree), {sequence, record.head.version, record.time}, saves);
+    CFSGATE_TRY(jump(std::move(tree), {sequence, record.head.version, record.time}, saves));
+    for (Save& save : saves) {
+        if (record.from == kShadowGapSource && save.sequence == sequence)
+            save.origin = gap_origin();
+    }
+    return {};
 }
 
 Status SaveTracker::jump(MemoryTree tree, const HistoryPoint& to, std::vector<Save>& saves) {

@@ -385,9 +385,9 @@ Result<std::vector<Save>> SavesFile::read(const SaveFilter& filter) const {
                               decode_hints(note->reply)};
         if (!selected[record.path] && !filter.linked(links)) continue;
         StoredSave stored = resolve_save(record, paths);
-        if (filter.save && !filter.save(stored.save)) continue;
         stored.save.origin = std::move(note->origin);
         stored.save.hints = links.hints;
+        if (filter.save && !filter.save(stored.save)) continue;
         found.push_back(std::move(stored));
     }
 
