@@ -96,7 +96,8 @@ add_library(cfsgate_health STATIC
   health/findings.cc
   health/host_record.cc
   health/membership_findings.cc
-  health/node_findings.cc)
+  health/node_findings.cc
+  health/proxmox_features.cc)
 target_link_libraries(cfsgate_health PUBLIC cfsgate_responses PRIVATE cfsgate_store)
 cfsgate_cold_code(cfsgate_responses cfsgate_health)
 

@@ -30,7 +30,7 @@ Result<int> run_acknowledge(const Arguments& arguments) {
 const DeclaredCommand kAcknowledgeCommand({
     .name = "acknowledge",
     .operands = "[ID]",
-    .summary = "Clear notices about deleted, replaced or set-aside data",
+    .summary = "Clear notices that you have reviewed",
     .description =
         "Clears the notice ID, or all notices of this node, from 'cfsgate status'. The data is not "
         "deleted. Works whether or not the daemon is running.",

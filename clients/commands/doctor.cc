@@ -69,6 +69,7 @@ public:
         look_under_mounts();
         if (status_ && status_->audit_log) add(read_back_audit_log(*status_->audit_log));
         if (status_ && status_->ipc) look_at_pve_cluster();
+        append(found_, check_proxmox_features());
         if (status_) look_at_tls_keys();
         if (status_ && status_->service) add(check_mail(arguments_.config));
         if (is_in_cluster()) {
@@ -267,9 +268,15 @@ constexpr Option kMend{.name = "fix",
                        .help = "repair a corosync.conf that prevents corosync from starting",
                        .alias = "mend"};
 
+constexpr Option kCompatibility{
+    .name = "compatibility", .help = "only compare the installed Proxmox VE's needs with cfsgate"};
+
 int run_doctor(const Arguments& arguments) {
+    if (arguments.has(kMend) && arguments.has(kCompatibility))
+        return report({kUsage, "doctor: --fix cannot be combined with --compatibility"});
     if (arguments.has(kMend)) return run_on_this_host(run_doctor_fix, arguments);
-    const health::Findings findings = Doctor(arguments).run();
+    const health::Findings findings =
+        arguments.has(kCompatibility) ? check_proxmox_features() : Doctor(arguments).run();
     const auto problems = std::ranges::count_if(findings, &health::Finding::is_problem);
     if (arguments.json) {
         print_findings(findings, problems);
@@ -297,7 +304,7 @@ const DeclaredCommand kDoctorCommand({
         "With --fix, it selects the newest corosync.conf with which corosync can start, starts "
         "corosync and distributes that file to all members.",
     .examples = {"cfsgate doctor", "cfsgate doctor --fix --dry-run"},
-    .options = change_options({kMend}),
+    .options = change_options({kMend, kCompatibility}),
     .run = run_doctor,
     .listed = {Section::Status, 2},
     .use = {.reach = Reach::Daemon, .in_shadow = InShadow::Allowed, .gives_up = true},

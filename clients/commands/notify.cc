@@ -30,25 +30,37 @@ Result<int> send_test_mail(const std::string& recipient) {
     return kOk;
 }
 
-health::Findings check_this_host(const Arguments& arguments, const StatusAnswer& answer) {
+/// A brief failure during `doctor` must not remain a problem, and only a login can end a mailed
+/// one.
+bool needs_ssh_check(const std::string& control, const responses::Status& status,
+                     const MailTopics& topics) {
+    if (!status.cluster) return false;
+    health::Report recorded(status.node);
+    check_recorded_ssh_logins(control, status, recorded);
+    const bool is_open = std::ranges::any_of(
+        topics, [](const MailTopic& topic) { return topic.id == "ssh-failed" && topic.told > 0; });
+    return std::ranges::any_of(recorded.findings(), &health::Finding::is_problem) ||
+           (is_open && !recorded.has_verdict("ssh-failed"));
+}
+
+health::Report check_this_host(const Arguments& arguments, const StatusAnswer& answer,
+                               const MailTopics& topics) {
     if (!answer.status) {
         health::Report report(host_name());
         report.add(diagnose_unreachable(arguments.control, answer.error));
-        return report.take();
+        return report;
     }
     const responses::Status& status = *answer.status;
-    // A brief failure during `doctor` must not remain a problem. This replaces the records.
-    if (std::ranges::any_of(recorded_ssh_failures(arguments.control, status),
-                            &health::Finding::is_problem))
+    // This replaces the records.
+    if (needs_ssh_check(arguments.control, status, topics))
         check_ssh_logins(arguments, *status.cluster);
-    return find_own_problems(arguments.control, status);
+    return assess_own_node(arguments.control, status);
 }
 
-Status mail_changes(const Arguments& arguments, const responses::Status& status,
-                    const health::Findings& own) {
+Status mail_changes(const Arguments& arguments, MailState& state, const responses::Status& status,
+                    const health::Report& own) {
     const std::string recipient = arguments.text(kMailTo);
     CFSGATE_TRY(check_recipient(recipient));
-    MailState state = load_mail_state(arguments.control);
     const MailPlan plan = plan_mail(state.topics, status, own, std::time(nullptr));
     if (plan.mail) {
         // If the state cannot be saved, every run would send the message.
@@ -83,11 +95,12 @@ Result<int> run_notify(const Arguments& arguments) {
         print_line("Another check is in progress.");
         return kOk;
     }
-    StatusAnswer answer = ask_status(arguments);
-    const health::Findings own = check_this_host(arguments, answer);
-    if (!answer.status) answer.status.emplace().node = host_name();
     const bool is_on = arguments.text(kMailTo) != kMailOff && find_sendmail();
-    const Status mailed = is_on ? mail_changes(arguments, *answer.status, own) : Status();
+    MailState state = is_on ? load_mail_state(arguments.control) : MailState();
+    StatusAnswer answer = ask_status(arguments);
+    const health::Report own = check_this_host(arguments, answer, state.topics);
+    if (!answer.status) answer.status.emplace().node = host_name();
+    const Status mailed = is_on ? mail_changes(arguments, state, *answer.status, own) : Status();
     const Status recorded = record_mail_result(arguments.control, is_on, mailed);
     if (!mailed) return fail(mailed.error().code, "cannot send mail: " + mailed.error().detail);
     CFSGATE_TRY(recorded);

@@ -20,11 +20,13 @@
 #include "clients/host/sendmail.h"
 #include "clients/terminal/cluster.h"
 #include "clients/terminal/output.h"
+#include "gateway/health/proxmox_features.h"
 #include "store/base/config_file.h"
 #include "store/base/files.h"
 #include "store/base/instance_file.h"
 #include "store/base/mount_table.h"
 #include "store/base/process.h"
+#include "store/base/text.h"
 #include "store/base/unique_fd.h"
 
 namespace cfsgate::clients {
@@ -281,9 +283,36 @@ health::Finding check_pve_cluster(const std::string& version, bool is_newer) {
     const std::string found =
         "version " + version + " is installed, and cfsgate implements " + kImplementedPveCluster;
     if (!is_newer) return health::passed("pve-cluster", found);
+    const auto major_of = [](std::string_view text) { return take_until(text, '.'); };
     return make_finding(health::warning("pve-cluster-newer", "pve-cluster"),
                         found + ", so newer features of Proxmox VE may fail",
-                        "Upgrade cfsgate, or revert to pmxcfs: `apt remove cfsgate-pmxcfs`");
+                        major_of(version) == major_of(kImplementedPveCluster)
+                            ? "Upgrade cfsgate when a newer release is available"
+                            : "Upgrade cfsgate, or revert to pmxcfs: `apt remove cfsgate-pmxcfs`");
+}
+
+health::Findings check_proxmox_features(const std::string& root) {
+    constexpr health::Kind kOperation = health::warning("ipc-operation-missing", "IPC operations");
+    constexpr health::Kind kSchema = health::warning("rrd-schema-missing", "RRD schemas");
+    const auto operations = health::missing_ipc_operations(root + health::kIpcConstantsFile);
+    const auto schemas = health::missing_rrd_schemas(root + health::kStatusDaemonFile);
+    const auto is_absent = [](const auto& list) {
+        return !list && list.error().code == Errno::NotFound;
+    };
+    if (is_absent(operations) && is_absent(schemas)) return {};
+    const auto judge = [](const health::Kind& kind, const auto& missing, const auto& describe) {
+        if (!missing) return health::not_checked(kind.check, missing.error().detail);
+        if (missing->empty())
+            return health::passed(kind.check, "cfsgate has all that Proxmox VE names");
+        std::vector<std::string> texts;
+        for (const auto& one : *missing) texts.push_back(describe(one));
+        return make_finding(kind, joined(texts, "; "), "Upgrade cfsgate");
+    };
+    return {judge(kOperation, operations,
+                  [](const health::IpcOperation& one) { return "cfsgate lacks " + one.name; }),
+            judge(kSchema, schemas, [](const std::string& name) {
+                return "cfsgate does not write " + name + ", so its graphs can stay empty";
+            })};
 }
 
 std::optional<health::Finding> check_nfs_port(const responses::Status& status,
@@ -366,9 +395,9 @@ health::Findings list_daemon_checks(const responses::Status& status,
                          : health::not_checked("members", std::to_string(online) + " of " + total),
              health::passed("synchronisation", "in sync with the cluster"),
              health::passed("protocol", "no incompatible member detected"),
-             health::passed("verification", cluster.last_verification
-                                                ? "checksums matched at the last verification"
-                                                : "none yet")});
+             cluster.last_verification
+                 ? health::passed("verification", "checksums matched at the last verification")
+                 : health::not_checked("verification", "none since the daemon started")});
     }
     std::erase_if(found, [&](const health::Finding& line) {
         return std::ranges::count(findings, line.check, &health::Finding::check) > 0;

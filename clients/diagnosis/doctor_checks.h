@@ -75,6 +75,10 @@ health::Finding check_pve_cluster(const std::string& version, bool is_newer);
 /// The release of pve-cluster whose behavior the daemon implements.
 inline constexpr const char* kImplementedPveCluster = "9.1.15";
 
+/// Compares the IPC operations and RRD schemas of the installed Proxmox VE with cfsgate's. Returns
+/// nothing on a host that has neither list. `root` is prepended to their paths.
+health::Findings check_proxmox_features(const std::string& root = "");
+
 /// Whether the export competes with the host's own NFS server. `root` is prepended to the paths of
 /// systemd's configuration.
 std::optional<health::Finding> check_nfs_port(const responses::Status& status,

@@ -29,7 +29,8 @@ bool is_among(std::string_view id, std::initializer_list<std::string_view> ids) 
 
 bool is_mailed(const health::Finding& finding) {
     return finding.is_problem() ||
-           is_among(finding.id, {"backup-failed", "backup-old", "mass-deletion"});
+           is_among(finding.id, {"backup-failed", "backup-old", "mass-deletion", "history-gap",
+                                 "repeated-crashes", "feature-unsupported"});
 }
 
 /// The reboot of another node, or of the QNetd server, causes these for as long as it takes.
@@ -40,34 +41,6 @@ std::uint32_t runs_to_begin(const std::string& id) {
                : kRunsToConfirm;
 }
 
-/// While a finding lasts, those of a higher layer may be missing only because they are not checked.
-int layer_of(const std::string& id) {
-    if (id == "daemon-unreachable") return 0;
-    if (is_among(id, {"pmxcfs-unavailable", "local-mode", "not-a-member"})) return 1;
-    if (is_among(id, {"no-quorum", "not-in-sync", "stays-out"})) return 2;
-    return 3;
-}
-
-bool was_checked(const MailTopic& topic, const responses::Status& status,
-                 const health::Findings& own) {
-    // The age of a backup is not judged soon after a start.
-    if (topic.id == "backup-old" && status.backup &&
-        status.backup->time < std::min(status.started, topic.since))
-        return false;
-    return std::ranges::none_of(own, [&](const health::Finding& other) {
-        if (other.node != status.node) {
-            return other.id == "node-offline" &&
-                   (other.node == topic.node || is_among(topic.id, {"link-down", "ssh-failed"}));
-        }
-        if (topic.id == "start-fails" && other.check == health::kServiceCheck &&
-            (other.is_problem() || other.id == "start-unchecked"))
-            return true;
-        if (other.id == "unit-unchecked")
-            return is_among(topic.id, {"mount-failed", "mirror-behind"});
-        return layer_of(other.id) < layer_of(topic.id);
-    });
-}
-
 /// Whether the online member `node` has a finding with the same cause.
 bool is_shared_with(const std::string& node, const health::Finding& finding,
                     const responses::Status& status) {
@@ -75,7 +48,8 @@ bool is_shared_with(const std::string& node, const health::Finding& finding,
     if (finding.node != status.node || finding.id == "no-quorum") return true;
     return std::ranges::any_of(status.findings, [&](const health::Finding& other) {
         if (other.reporter != node || other.id != finding.id) return false;
-        if (is_among(finding.id, {"certificate-expiring", "start-fails", "corosync-conf-differs"}))
+        if (is_among(finding.id, {"certificate-expiring", "start-fails", "corosync-conf-differs",
+                                  "feature-unsupported"}))
             return other.summary == finding.summary;
         if (finding.time) {
             return other.time >= *finding.time - kSecondsOfOneEvent &&
@@ -104,8 +78,10 @@ void mark_told(MailTopic& topic) {
 
 void count_presence(MailTopic& topic, const health::Findings& findings,
                     const responses::Status& status, std::int64_t now) {
-    // Each notice is an event, whose summary has its time. A new one is not the old one flapping.
-    if (is_among(topic.id, {"mass-deletion", "data-set-aside"})) {
+    // Each of these notices is an event with its own summary. A new one is not the old one
+    // flapping.
+    if (is_among(topic.id,
+                 {"mass-deletion", "data-set-aside", "history-gap", "feature-unsupported"})) {
         const auto known = std::ranges::count_if(
             findings, [&](const auto& one) { return contains(topic.summaries, one.summary); });
         topic.told = std::min(topic.told, static_cast<std::uint64_t>(known));
@@ -175,11 +151,11 @@ private:
 
 }  // namespace
 
-MailPlan plan_mail(MailTopics topics, const responses::Status& status, const health::Findings& own,
+MailPlan plan_mail(MailTopics topics, const responses::Status& status, const health::Report& own,
                    std::int64_t now) {
     std::map<std::pair<std::string, std::string>, health::Findings> current;
     for (const MailTopic& topic : topics) current[{topic.id, topic.node}] = {};
-    for (const health::Finding& finding : own) {
+    for (const health::Finding& finding : own.findings()) {
         if (!is_mailed(finding)) continue;
         const std::string node = finding.node == status.node ? "" : finding.node;
         if (!current.contains({finding.id, node})) topics.push_back({finding.id, node});
@@ -193,7 +169,7 @@ MailPlan plan_mail(MailTopics topics, const responses::Status& status, const hea
         const bool is_owed = topic.is_mailed_here || topic.is_due;
         if (!findings.empty()) {
             count_presence(topic, findings, status, now);
-        } else if ((topic.told == 0 && !is_owed) || was_checked(topic, status, own)) {
+        } else if ((topic.told == 0 && !is_owed) || own.has_verdict(topic.id, topic.node)) {
             ++topic.missed;
         }
         plan.unsent.push_back(topic);

@@ -3,8 +3,8 @@
 //
 // Time is counted in runs of the health timer, so neither a changed clock nor the time that a host was
 // off makes a finding due. Flapping delays the message about an end, never that about a beginning, so
-// the last message does not call a lasting problem resolved. A finding that could not be checked has
-// not ended.
+// the last message does not call a lasting problem resolved. A finding ends only when its check has
+// reached a verdict without it (health::Report).
 #pragma once
 
 #include <cstdint>
@@ -24,8 +24,8 @@ struct MailPlan {
     MailTopics sent;  ///< the next state otherwise
 };
 
-/// One run. `own`: this node's findings. If no daemon responds, `status` has only the node's name.
-MailPlan plan_mail(MailTopics topics, const responses::Status& status, const health::Findings& own,
+/// One run. `own`: this node's checks. If no daemon responds, `status` has only the node's name.
+MailPlan plan_mail(MailTopics topics, const responses::Status& status, const health::Report& own,
                    std::int64_t now);
 
 }  // namespace cfsgate::clients

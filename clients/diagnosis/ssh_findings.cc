@@ -50,18 +50,21 @@ health::Findings check_ssh_logins(const Arguments& arguments, const responses::C
     return found;
 }
 
-health::Findings recorded_ssh_failures(const std::string& control,
-                                       const responses::Status& status) {
+void check_recorded_ssh_logins(const std::string& control, const responses::Status& status,
+                               health::Report& report) {
     constexpr std::int64_t kAgeSecondsMax = 86'400;
-    health::Findings found;
+    bool has_verdict = health::is_standalone(status) || !status.nodes().empty();
     for (const responses::Node& node : status.nodes()) {
         const responses::FindingRecord last = health::read_record(control, "ssh-" + node.name);
         const bool is_current = node.online &&
                                 last.context == std::to_string(status.cluster->config_version) &&
                                 health::seconds_since_boot() - last.time <= kAgeSecondsMax;
-        if (is_current || last.context.empty()) append(found, last.findings);
+        if (is_current || last.context.empty()) report.add(last.findings);
+        const bool has_passed = !last.context.empty() && last.findings.empty();
+        const bool is_subject = node.id != status.cluster->node_id && !node.may_be_off;
+        if (is_subject && !is_current && !has_passed) has_verdict = false;
     }
-    return found;
+    if (has_verdict) report.conclude({"ssh-failed"});
 }
 
 }  // namespace cfsgate::clients

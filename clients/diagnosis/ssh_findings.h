@@ -13,6 +13,9 @@ namespace cfsgate::clients {
 /// Logs in to each online member, and records the results. Returns the lines for `doctor`.
 health::Findings check_ssh_logins(const Arguments& arguments, const responses::Cluster& members);
 
-health::Findings recorded_ssh_failures(const std::string& control, const responses::Status& status);
+/// Reports the recorded failures that are not outdated. The check has a verdict only if every other
+/// member has a record, which a reboot deletes, and none of them is an outdated failure.
+void check_recorded_ssh_logins(const std::string& control, const responses::Status& status,
+                               health::Report& report);
 
 }  // namespace cfsgate::clients

@@ -78,6 +78,19 @@ std::string headline(const std::string& node, const health::Findings& findings) 
            (others.empty() ? "" : "; problems on " + joined(others));
 }
 
+/// Lower is graver. A guest that runs twice corrupts its disks while the reader is still reading.
+int rank_of(const health::Finding& finding) {
+    if (finding.id == "guest-running-twice") return 0;
+    if (finding.is_problem()) return 1;
+    return finding.severity == responses::Severity::Warning ? 2 : 3;
+}
+
+std::string label_of(const health::Finding& finding) {
+    if (finding.severity == responses::Severity::NotChecked)
+        return "Not checked: " + finding.check + ": ";
+    return finding.is_problem() ? "" : "Warning: ";
+}
+
 /// With the command that the daemon's log has as well.
 std::string mass_removal_text(const responses::MassRemoval& removal) {
     const std::string text = "Last mass deletion: " + std::to_string(removal.removed) +
@@ -103,10 +116,12 @@ std::string shadow_fact(const responses::Shadow& shadow) {
 std::vector<std::string> status_lines(const responses::Status& status,
                                       const health::Findings& findings) {
     std::vector<std::string> lines{headline(status.node, findings)};
-    for (const health::Finding& finding : findings) {
+    health::Findings sorted = findings;
+    std::ranges::stable_sort(sorted, {}, rank_of);
+    for (const health::Finding& finding : sorted) {
         lines.push_back("  " +
                         (finding.reporter == status.node ? "" : "On " + finding.reporter + ": ") +
-                        (finding.is_problem() ? "" : "Warning: ") + finding.text() + ".");
+                        label_of(finding) + finding.text() + ".");
     }
     lines.emplace_back();
     std::vector<TableRow> rows;

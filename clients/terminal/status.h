@@ -9,7 +9,8 @@
 
 namespace cfsgate::clients {
 
-/// The whole text: the findings, then a summary of the cluster, the files, the store and the exports.
+/// The whole text: the findings, gravest first, then a summary of the cluster, the files, the store
+/// and the exports.
 std::vector<std::string> status_lines(const responses::Status& status,
                                       const health::Findings& findings);
 

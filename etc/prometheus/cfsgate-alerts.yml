@@ -157,6 +157,14 @@ groups:
           summary: "{{ $labels.instance }} replaced or set aside data"
           action: "Run cfsgate status for the details, then cfsgate acknowledge"
 
+      - alert: CfsgateNotice
+        expr: cfsgate_finding{id=~"feature-unsupported|history-gap|repeated-crashes"}
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.id }}"
+          action: "Run cfsgate status for the details, then cfsgate acknowledge"
+
       - alert: CfsgateClockWrong
         expr: abs(cfsgate_time_seconds - timestamp(cfsgate_time_seconds)) > 5
         for: 1m

@@ -152,8 +152,7 @@ void add_store(const responses::Status& status, MetricsWriter& out) {
     }
     out.gauge("cfsgate_config_db_failed", "Whether the last update of config.db failed.",
               status.config_db && status.config_db->failure);
-    out.gauge("cfsgate_notices", "Unacknowledged notices about replaced or set-aside data.",
-              status.notices.size());
+    out.gauge("cfsgate_notices", "Unacknowledged notices.", status.notices.size());
     if (status.backup) {
         out.gauge("cfsgate_backup_time_seconds",
                   "Time of the last successful scheduled backup, in seconds since the Unix epoch.",

@@ -36,6 +36,7 @@ add_library(cfsgate_daemon STATIC
   daemon/audit/entries.cc
   daemon/certificate_times.cc
   daemon/control_component.cc
+  daemon/crash_count.cc
   daemon/crash_guard.cc
   daemon/daemon.cc
   daemon/directories.cc
@@ -77,6 +78,7 @@ add_library(cfsgate_daemon STATIC
   daemon/stop_signals.cc
   daemon/store_component.cc
   daemon/tree_report.cc
+  daemon/unsupported_features.cc
   daemon/watchdog.cc
   file_system/by_path.cc
   lifecycle/component_list.cc

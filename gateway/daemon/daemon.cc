@@ -13,6 +13,7 @@
 
 #include "gateway/daemon/audit/audit_log.h"
 #include "gateway/daemon/control_component.h"
+#include "gateway/daemon/crash_count.h"
 #include "gateway/daemon/crash_guard.h"
 #include "gateway/daemon/directories.h"
 #include "gateway/daemon/exclusive_resources.h"
@@ -122,6 +123,7 @@ Status Daemon::start() {
                               .mount_point = creates_mount ? options_.mount_point : "",
                               .control_socket = options_.control},
                              prober_));
+    count_crashes(options_.control, options_.state_directory, components_, log_);
     database_ = CFSGATE_TRY(open_database());
     CFSGATE_TRY(start_components(*database_));
     CFSGATE_TRY(start_interfaces());

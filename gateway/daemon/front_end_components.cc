@@ -40,11 +40,16 @@ auto describe_running(const Server& server) {
 Status IpcComponent::start(const Options& options, gid_t www_data, Logging& logging) {
     metric_files_ = std::make_unique<rrd::MetricFiles>(
         rrd::MetricFilesOptions{.directory = options.metrics_directory}, logging.part("metrics"));
-    core_.values().observe_metrics(
-        [this](std::string_view key, std::string_view value) { metric_files_->add(key, value); });
+    unsupported_ =
+        std::make_unique<UnsupportedFeatures>(options.state_directory, logging.part("ipc"));
+    core_.values().observe_metrics([this](std::string_view key, std::string_view value) {
+        unsupported_->note_metric(key);
+        metric_files_->add(key, value);
+    });
     UniqueFd inherited(
         ::fcntl(handover_.descriptors().look_at(kIpcDescriptor), F_DUPFD_CLOEXEC, 0));
-    requests_ = std::make_unique<ipc::Requests>(core_.files(), core_.store(), core_.values());
+    requests_ = std::make_unique<ipc::Requests>(core_.files(), core_.store(), core_.values(),
+                                                logging.part("ipc"));
     server_ =
         CFSGATE_TRY(ipc::Server::start({.service = options.ipc, .readers = www_data}, *requests_,
                                        logging.part("ipc"), std::move(inherited)));
@@ -69,6 +74,7 @@ Status IpcComponent::report(responses::Status& status) const {
     if (!server_) return {};
     status.ipc = server_->status();
     status.metric_files = metric_files_->counters();
+    unsupported_->settle(status.notices);
     return {};
 }
 

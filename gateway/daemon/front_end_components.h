@@ -12,6 +12,7 @@
 #include "gateway/daemon/handover/handover.h"
 #include "gateway/daemon/logging.h"
 #include "gateway/daemon/options.h"
+#include "gateway/daemon/unsupported_features.h"
 #include "gateway/daemon/watchdog.h"
 #include "gateway/ipc/server.h"
 #include "gateway/lifecycle/component.h"
@@ -39,6 +40,7 @@ public:
 private:
     FileSystemComponent& core_;
     Handover& handover_;
+    std::unique_ptr<UnsupportedFeatures> unsupported_;
     std::unique_ptr<rrd::MetricFiles> metric_files_;
     std::unique_ptr<ipc::Requests> requests_;
     std::unique_ptr<ipc::Server> server_;

@@ -14,6 +14,7 @@
 
 #include "gateway/daemon/audit/audit_log.h"
 #include "gateway/daemon/control_component.h"
+#include "gateway/daemon/crash_count.h"
 #include "gateway/daemon/crash_guard.h"
 #include "gateway/daemon/instance.h"
 #include "gateway/daemon/stop_signals.h"
@@ -85,6 +86,7 @@ private:
         node_.www_data = CFSGATE_TRY(find_group(kTreeGroup));
         ::umask(077);
         CFSGATE_TRY(lock_directory());
+        count_crashes(options_.control, directories_.store, components_, log_);
         Database& database =
             components_
                 .add<StoreComponent>(CFSGATE_TRY(open_store()), options_, node_.name, phase_, log_)

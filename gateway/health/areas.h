@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The parts of find_problems(), one for each *_findings.cc.
+// The parts of assess(), one for each *_findings.cc.
 #pragma once
 
 #include <optional>
@@ -11,6 +11,15 @@ namespace cfsgate::health {
 
 inline bool is_forced_here(const responses::Cluster& cluster) {
     return cluster.forced_quorum && !cluster.forced_quorum->ended;
+}
+
+inline bool is_connected(const responses::Cluster& cluster) {
+    return cluster.configuration.state != responses::GroupState::Disconnected;
+}
+
+/// Whether this node knows the current state of the cluster.
+inline bool is_current(const responses::Cluster& cluster) {
+    return cluster.quorate && cluster.is_in_sync();
 }
 
 /// The store, its disk, history, shadow mode and the front ends.

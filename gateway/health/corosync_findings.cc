@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
 #include <cmath>
 #include <cstdint>
 #include <map>
@@ -24,6 +25,14 @@ const responses::CorosyncConf* settled_conf(const responses::Status& status) {
 }
 
 void check_links(const responses::Cluster& cluster, Report& report) {
+    // A link to an offline node has not failed, but it is not known to work either.
+    const auto is_in_doubt = [&](const responses::Link& link) {
+        const responses::Node* const node = cluster.find_node(link.node);
+        return !link.connected && link.node != cluster.node_id && node != nullptr &&
+               !node->may_be_off;
+    };
+    if (cluster.links && std::ranges::none_of(*cluster.links, is_in_doubt))
+        report.conclude({"link-down"});
     std::map<std::uint32_t, std::vector<std::string>> unreachable;
     for (const responses::Link& link : cluster.links.value_or(std::vector<responses::Link>())) {
         const responses::Node* const node = cluster.find_node(link.node);
@@ -63,10 +72,12 @@ void check_network(const responses::Cluster& cluster, Report& report) {
 }
 
 void check_qdevice(const responses::Cluster& cluster, const std::string& host, Report& report) {
-    if (cluster.configuration.state == responses::GroupState::Disconnected) return;
-    if (!cluster.votes || cluster.has_qdevice_vote()) return;
+    if (!is_connected(cluster) || !cluster.votes) return;
+    const bool is_alive = cluster.qdevice().value_or(responses::QDeviceFlags{}).alive;
+    if (is_alive) report.conclude({"qdevice-stopped"});
+    if (cluster.has_qdevice_vote()) return report.conclude({"qdevice-not-voting"});
     // Forced quorum can give this node extra votes, with which corosync-qdevice exits.
-    if (!cluster.qdevice().value_or(responses::QDeviceFlags{}).alive && !is_forced_here(cluster)) {
+    if (!is_alive && !is_forced_here(cluster)) {
         return report.add(
             problem("qdevice-stopped", "QDevice"),
             "The QDevice does not vote: corosync-qdevice is not running on this node",
@@ -84,7 +95,7 @@ void check_qdevice(const responses::Cluster& cluster, const std::string& host, R
 void check_reload(const responses::Cluster& cluster, const responses::CorosyncConf* conf,
                   Report& report) {
     // Without a connection, the daemon knows only what corosync used to run.
-    if (cluster.configuration.state == responses::GroupState::Disconnected) return;
+    if (!is_connected(cluster)) return;
     const std::string running = "config version " + std::to_string(cluster.config_version);
     if (cluster.reload_rejected) {
         return report.add(
@@ -103,6 +114,9 @@ void check_reload(const responses::Cluster& cluster, const responses::CorosyncCo
                           "A node that restarts corosync cannot rejoin the others. Change "
                           "the name back, or stop HA and restart corosync on all nodes");
     }
+    report.conclude({"reload-rejected"});
+    if (conf->config_version == cluster.config_version && cluster.is_in_sync())
+        report.conclude({"reload-missing"});
     // Both copies go back to a lower version when this node's edit is discarded.
     const bool runs_discarded = conf->config_version < cluster.config_version &&
                                 !cluster.conf_mismatch && cluster.is_in_sync();
@@ -189,10 +203,18 @@ void check_corosync(const responses::Status& status, Report& report) {
         if (!is_behind || conf != nullptr)
             report.add(judge_conf_mismatch(*mismatch, status.service, &cluster));
     }
+    if (!cluster.conf_mismatch && cluster.is_in_sync()) {
+        report.conclude({"corosync-conf-lost", "corosync-conf-unreadable", "corosync-conf-foreign",
+                         "corosync-conf-differs"});
+    }
     check_network(cluster, report);
     check_reload(cluster, conf, report);
     if (conf == nullptr) return;
-    if (conf->qdevice_host) check_qdevice(cluster, *conf->qdevice_host, report);
+    if (conf->qdevice_host) {
+        check_qdevice(cluster, *conf->qdevice_host, report);
+    } else {
+        report.conclude({"qdevice-stopped", "qdevice-not-voting"});
+    }
     check_links(cluster, report);
 }
 

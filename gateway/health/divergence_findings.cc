@@ -20,13 +20,13 @@ std::string name_of(const responses::Status& status, std::uint32_t id) {
 
 Finding judge_fork(const responses::Cluster& cluster, const responses::Fork& fork,
                    const std::string& node) {
-    return make_finding(kUnmergedChanges,
-                        "Split-brain: " + node + " has unmerged changes to " +
-                            counted(fork.paths, "path") + ", which the state of " +
-                            member_text(cluster, fork.winner) + " displaced at " +
-                            time_text(fork.at),
-                        "On " + node + ", review them with: `cfsgate merge --dry-run " + fork.id +
-                            "`; to apply them: `cfsgate merge " + fork.id + "`");
+    return make_finding(
+        kUnmergedChanges,
+        node + " has unmerged changes to " + counted(fork.paths, "path") + ", which the state of " +
+            member_text(cluster, fork.winner) + " displaced at " + time_text(fork.at),
+        "They were saved during a split-brain, or were never acknowledged because " + node +
+            " failed or was cut off. On " + node + ", review them with: `cfsgate merge --dry-run " +
+            fork.id + "`; to apply them: `cfsgate merge " + fork.id + "`");
 }
 
 /// A daemon of a release without forks reports only this.
@@ -106,6 +106,18 @@ void check_replicas(const responses::Status& status, Report& report) {
     if (cluster.lost_tree && cluster.forks.empty())
         report.add(judge_lost_tree(cluster, *cluster.lost_tree));
     if (cluster.stays_out()) report.add(judge_exclusion(cluster));
+    report.conclude({"unmerged-changes"});
+    // Until it is in sync, this node has the placement of guests that it had on its own.
+    if (!cluster.is_in_sync()) return;
+    report.conclude({"stays-out", "guest-running-twice"});
+    // The others announce these themselves.
+    for (const responses::Node& node : cluster.nodes) {
+        if (node.online)
+            report.conclude({"stays-out", "guest-running-twice", "unmerged-changes"}, node.name);
+    }
+}
+
+void check_excluded_nodes(const responses::Cluster& cluster, Report& report) {
     for (const responses::Node& node : cluster.nodes) {
         if (!node.stays_out || node.id == cluster.node_id) continue;
         report.add(kStaysOut, node.name + " stays out of the cluster and is read-only",
@@ -145,11 +157,15 @@ void check_divergence(const responses::Status& status, Report& report) {
                    "be merged later. Restart the daemon without --local when you "
                    "are done");
     }
-    if (status.cluster) check_replicas(status, report);
+    if (status.cluster) {
+        check_replicas(status, report);
+        check_excluded_nodes(*status.cluster, report);
+    }
     // The remedies are cluster commands, which pmxcfs hosts cannot use.
     if (status.shadow) return;
     // Without quorum, this node's node list may be mistyped or outdated.
     if (status.cluster && !status.cluster->quorate) return;
+    report.conclude({"guests-unowned"});
     for (const responses::UnownedGuests& guests : status.unowned_guests)
         check_unowned_guests(status, guests, report);
 }

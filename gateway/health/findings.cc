@@ -33,6 +33,16 @@ void Report::add(Finding finding, const std::string& node) {
     findings_.push_back(std::move(finding));
 }
 
+void Report::conclude(std::initializer_list<std::string_view> ids, const std::string& node) {
+    for (const std::string_view id : ids) concluded_.emplace(id, node.empty() ? reporter_ : node);
+}
+
+bool Report::has_verdict(const std::string& id, const std::string& node) const {
+    const std::string& subject = node.empty() ? reporter_ : node;
+    const bool has_left = subject != reporter_ && members_ && !members_->contains(subject);
+    return has_left || concluded_.contains({id, subject});
+}
+
 std::string how_to_restart(const std::optional<std::string>& service) {
     return service ? "`systemctl restart " + *service + "`" : "restart the daemon";
 }
@@ -50,9 +60,9 @@ std::string join_target(const responses::Status& status) {
 /// corosync also finds its node by address, so it keeps running with a wrong name.
 void check_own_name(const responses::Status& status, Report& report) {
     const responses::Node* const self = status.cluster->find_node(status.cluster->node_id);
-    if (self == nullptr || self->name.empty() || self->name == status.node ||
-        !status.cluster->corosync_conf)
-        return;
+    if (self == nullptr || self->name.empty() || !status.cluster->corosync_conf) return;
+    report.conclude({"node-misnamed"});
+    if (self->name == status.node) return;
     report.add(problem("node-misnamed", "node list"),
                "corosync.conf lists " + status.node + " under the name " + self->name,
                "If the host name was changed by mistake, change it back. Otherwise run: "
@@ -62,6 +72,7 @@ void check_own_name(const responses::Status& status, Report& report) {
 
 void check_corosync_responds(const responses::Cluster& cluster, Report& report) {
     constexpr std::uint64_t kCorosyncWaitMsMax = 10'000;
+    if (is_connected(cluster)) report.conclude({"corosync-unresponsive"});
     if (cluster.corosync_wait_ms <= kCorosyncWaitMsMax) return;
     report.add(problem("corosync-unresponsive", "corosync"),
                "corosync has not responded for " + std::to_string(cluster.corosync_wait_ms / 1000) +
@@ -69,12 +80,24 @@ void check_corosync_responds(const responses::Cluster& cluster, Report& report) 
                "To restart it, run: `systemctl kill -s KILL corosync; systemctl restart corosync`");
 }
 
-}  // namespace
+/// A node that has left its cluster no longer has the subjects of these checks.
+void conclude_cluster_checks(Report& report) {
+    report.set_members({});
+    report.conclude({"not-a-member", "node-misnamed", "corosync-unresponsive"});
+    report.conclude({"no-quorum", "quorum-forced", "no-majority"});
+    report.conclude({"not-in-sync", "newer-protocol", "replica-differed"});
+    report.conclude({"stays-out", "unmerged-changes", "guest-running-twice"});
+    report.conclude({"link-down", "qdevice-stopped", "qdevice-not-voting", "reload-rejected",
+                     "reload-missing", "corosync-conf-lost", "corosync-conf-unreadable",
+                     "corosync-conf-foreign", "corosync-conf-differs"});
+}
 
-Findings find_problems(const responses::Status& status) {
+Report run_checks(const responses::Status& status) {
     Report report(status.node);
     check_node(status, report);
 
+    if (is_standalone(status)) conclude_cluster_checks(report);
+    if (status.cluster && status.cluster->corosync_conf) report.conclude({"not-a-member"});
     if (status.cluster && status.cluster->is_removed()) {
         // It has no quorum and misses the others, but must not be told to force quorum.
         report.add(problem("not-a-member", "membership"),
@@ -92,8 +115,21 @@ Findings find_problems(const responses::Status& status) {
         check_corosync(status, report);
     }
     check_divergence(status, report);
-    return report.take();
+    return report;
 }
+
+}  // namespace
+
+Report assess(const responses::Status& status) {
+    Report report = run_checks(status);
+    if (status.malformed_fields.empty()) return report;
+    // An unreadable field has its default value, with which any check can seem to pass.
+    Report without_verdicts(status.node);
+    for (const Finding& finding : report.findings()) without_verdicts.add(finding, finding.node);
+    return without_verdicts;
+}
+
+Findings find_problems(const responses::Status& status) { return assess(status).take(); }
 
 Findings with_others(const responses::Status& status, Findings own) {
     for (const Finding& other : status.findings) {

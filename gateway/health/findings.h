@@ -6,13 +6,20 @@
 // judgment of the same facts. The client runs it as well as the daemon, so that it can also judge a
 // daemon of an earlier release.
 //
-// To add a finding, define its ID with one call of problem() or warning(), and describe it in
-// docs/reference/diagnostics.md. A remedy names a command that works on the reporting host in this
-// state, or says what a person must do, or that the condition ends automatically.
+// A check ends as passed, failed or not checked. It has failed if it adds a finding, and it has
+// passed only if it says so with Report::conclude(). A check that is skipped or lacks its facts
+// does neither.
+//
+// To add a finding, define its ID with one call of problem() or warning(), conclude its check if it
+// is mailed, and describe it in docs/reference/diagnostics.md. A remedy names a command that works
+// on the reporting host in this state, or says what a person must do, or that the condition ends
+// automatically.
 #pragma once
 
 #include <cstdint>
+#include <initializer_list>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -58,10 +65,15 @@ inline Finding not_checked(const char* check, std::string text) {
     return make_finding({"", check, responses::Severity::NotChecked}, std::move(text), "");
 }
 
+/// False for a member in local or shadow mode.
+inline bool is_standalone(const responses::Status& status) {
+    return !status.cluster && !status.has_corosync_conf;
+}
+
 /// The command that restarts the daemon, or "restart the daemon" if it does not run as a service.
 std::string how_to_restart(const std::optional<std::string>& service);
 
-/// Collects the findings of one node.
+/// Collects the findings of one node, and which checks have reached a verdict.
 class Report {
 public:
     explicit Report(std::string reporter) : reporter_(std::move(reporter)) {}
@@ -75,14 +87,27 @@ public:
     void add(const Findings& findings) {
         for (const Finding& finding : findings) add(finding);
     }
-    Findings take() { return std::move(findings_); }
+    const Findings& findings() const { return findings_; }
+    /// Keeps the verdicts.
+    Findings take() { return std::exchange(findings_, {}); }
+
+    /// The checks for these IDs had all their facts, or their subject is gone. Those without a
+    /// finding have passed. `node` is as for add().
+    void conclude(std::initializer_list<std::string_view> ids, const std::string& node = {});
+    /// These are all the members, so every check of any other node has lost its subject.
+    void set_members(std::set<std::string> names) { members_ = std::move(names); }
+    bool has_verdict(const std::string& id, const std::string& node = {}) const;
 
 private:
     std::string reporter_;
     Findings findings_;
+    std::set<std::pair<std::string, std::string>> concluded_;  ///< ID and node
+    std::optional<std::set<std::string>> members_;
 };
 
 /// What this node finds, about itself and about others. Ignores `status.findings`.
+Report assess(const responses::Status& status);
+/// Only the findings of assess().
 Findings find_problems(const responses::Status& status);
 
 /// `own`, then the findings in `status` that other nodes have published and `own` lacks.

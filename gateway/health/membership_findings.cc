@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
 #include <cstdint>
+#include <set>
 
 #include "gateway/health/areas.h"
 #include "gateway/health/cluster_text.h"
@@ -52,6 +53,7 @@ Finding judge_missing_quorum(const responses::Cluster& cluster) {
 
 /// Only a node that ran `force-quorum` knows until when. corosync does not say who lowered the votes.
 void check_forced_quorum(const responses::Cluster& cluster, Report& report) {
+    if (cluster.quorate && cluster.votes) report.conclude({"quorum-forced"});
     std::string summary;
     if (is_forced_here(cluster)) {
         summary = "Quorum is forced until " + time_text(cluster.forced_quorum->until) +
@@ -92,6 +94,7 @@ void check_offline_nodes(const responses::Cluster& cluster, Report& report) {
                   : "Start it, or run `cfsgate doctor` there if it is running";
     std::vector<std::string> offline;
     for (const responses::Node& node : cluster.nodes) {
+        report.conclude({"node-offline"}, node.name);
         if (!node.online && !node.may_be_off) offline.push_back(node.name);
     }
     for (const std::string& name : offline) {
@@ -134,6 +137,9 @@ std::string verifying_node(const responses::Cluster& cluster) {
 
 void check_sync(const responses::Cluster& cluster, Report& report) {
     const responses::Group& group = cluster.configuration;
+    if (cluster.is_in_sync()) report.conclude({"not-in-sync", "newer-protocol"});
+    // A restart forgets the last verification.
+    if (cluster.last_verification) report.conclude({"replica-differed"});
     if (group.newer_protocol || cluster.values.newer_protocol) {
         report.add(problem("newer-protocol", "protocol"), "A member uses a newer protocol",
                    "Upgrade cfsgate on this node and restart the daemon");
@@ -164,8 +170,9 @@ void check_acknowledgement(const responses::Cluster& cluster, Report& report) {
     using replication::AckLimit;
     const bool is_limited =
         cluster.ack_limit != AckLimit::None && cluster.ack_limit != AckLimit::MinorityOfNodes;
-    if (!cluster.requires_majority || !is_limited || !cluster.quorate || !cluster.is_in_sync())
-        return;
+    if (cluster.requires_majority && !is_current(cluster)) return;
+    report.conclude({"no-majority"});
+    if (!cluster.requires_majority || !is_limited) return;
     report.add(problem("no-majority", "divergence"),
                "Configuration changes are refused: " + ack_limit_text(cluster.ack_limit),
                "Fix the cause, or set ack = auto and restart the daemon");
@@ -174,6 +181,12 @@ void check_acknowledgement(const responses::Cluster& cluster, Report& report) {
 }  // namespace
 
 void check_membership(const responses::Cluster& cluster, Report& report) {
+    if (is_current(cluster) && !cluster.nodes.empty()) {
+        std::set<std::string> names;
+        for (const responses::Node& node : cluster.nodes) names.insert(node.name);
+        report.set_members(std::move(names));
+    }
+    if (cluster.quorate) report.conclude({"no-quorum"});
     if (!cluster.quorate && !cluster.stays_out()) report.add(judge_missing_quorum(cluster));
     check_forced_quorum(cluster, report);
     check_offline_nodes(cluster, report);

@@ -3,6 +3,7 @@
 #include <cstdint>
 
 #include "gateway/health/areas.h"
+#include "gateway/health/proxmox_features.h"
 #include "store/base/display.h"
 #include "store/base/quoting.h"
 #include "store/history/undo_command.h"
@@ -34,6 +35,8 @@ constexpr std::int64_t kBackupAgeSecondsMax = 2 * kDaySeconds;
 constexpr std::int64_t kBackupGraceSeconds = 2L * 3600;
 
 void check_store(const responses::Status& status, Report& report) {
+    report.conclude({"store-failed", "nearly-full"});
+    if (!status.store.failure) report.conclude({"write-failed"});
     if (status.store.failure) {
         report.add(problem("store-failed", "store"),
                    "The store is rejecting writes: " + *status.store.failure,
@@ -52,8 +55,9 @@ void check_store(const responses::Status& status, Report& report) {
                    "Stop the daemon, and move the directory to a disk");
     }
     // Other findings explain a wait for quorum or for a state sync.
-    if (status.sequencer.oldest_waiting_ms > kWriteWaitMsMax &&
-        (!status.cluster || (status.cluster->quorate && status.cluster->is_in_sync()))) {
+    const bool can_write = !status.cluster || is_current(*status.cluster);
+    if (can_write) report.conclude({"writes-stalled"});
+    if (can_write && status.sequencer.oldest_waiting_ms > kWriteWaitMsMax) {
         const bool is_corosync_silent =
             status.cluster && status.cluster->corosync_wait_ms > kCorosyncSilentMs;
         report.add(problem("writes-stalled", "store"),
@@ -73,6 +77,7 @@ void check_store(const responses::Status& status, Report& report) {
 }
 
 void check_config_db(const responses::Status& status, Report& report) {
+    report.conclude({"config-db-outdated", "config-db-edited", "config-db-unmerged"});
     if (!status.config_db) return;
     const responses::ConfigDb& copy = *status.config_db;
     if (copy.failure) {
@@ -104,10 +109,39 @@ Finding judge_mass_deletion(const responses::Notice& notice) {
     return finding;
 }
 
+/// Empty for a notice about data that was replaced or set aside.
+std::optional<Finding> judge_event(const responses::Status& status,
+                                   const responses::Notice& notice) {
+    const std::string dated = notice.message + " (" + time_text(notice.time) + ")";
+    const std::string acknowledge = "`cfsgate acknowledge " + notice.id + "`";
+    if (notice.kind == store::kMassDeletionNotice) return judge_mass_deletion(notice);
+    if (notice.kind == "history-gap") {
+        return make_finding(warning("history-gap", "notices"), dated,
+                            "The edits in the gap cannot be listed or undone on this node. Check "
+                            "the disk, then run: " +
+                                acknowledge);
+    }
+    if (notice.kind == "repeated-crashes") {
+        const std::string log =
+            status.service ? "`journalctl -u " + *status.service + "`" : "its log";
+        return make_finding(warning("repeated-crashes", "notices"), dated,
+                            "Find the cause in " + log + ", then run: " + acknowledge);
+    }
+    if (notice.kind != kUnsupportedFeatureNotice) return {};
+    // Without the time, members can tell that they have the same finding.
+    return make_finding(
+        warning("feature-unsupported", "notices"), notice.message,
+        "Upgrade cfsgate. If you can do without that part of Proxmox VE: " + acknowledge);
+}
+
 void check_notices(const responses::Status& status, Report& report) {
+    // An unreadable notice can be of any kind.
+    if (std::ranges::count(status.notices, "unreadable", &responses::Notice::kind) == 0)
+        report.conclude({"data-set-aside", "mass-deletion", "history-gap", "repeated-crashes",
+                         "feature-unsupported"});
     for (const responses::Notice& notice : status.notices) {
-        if (notice.kind == store::kMassDeletionNotice) {
-            report.add(judge_mass_deletion(notice));
+        if (auto finding = judge_event(status, notice)) {
+            report.add(std::move(*finding));
             continue;
         }
         std::string summary = notice.message + " (" + time_text(notice.time) + ")";
@@ -212,6 +246,8 @@ void check_shadow(const responses::Shadow& shadow, const std::string& directory,
 }
 
 void check_daemon(const responses::Status& status, Report& report) {
+    report.conclude({"daemon-unreachable", "internal-error", "status-unreadable"});
+    if (status.free_descriptors) report.conclude({"descriptors-low"});
     if (status.internal_errors > 0) {
         report.add(
             problem("internal-error", "daemon"),
@@ -268,6 +304,7 @@ Finding judge_stale_mount(const responses::Status& status, const responses::Stal
 }
 
 void check_front_ends(const responses::Status& status, Report& report) {
+    report.conclude({"nfs-mount-stale", "nfs-unavailable", "9p-unavailable"});
     for (const responses::StaleMount& mount : status.nfs.stale_mounts)
         report.add(judge_stale_mount(status, mount));
     if (status.nfs.has_failed()) {
@@ -292,6 +329,8 @@ void check_front_ends(const responses::Status& status, Report& report) {
     for (const std::string& error : status.p9.listen_errors) {
         report.add(kP9Unavailable, "The 9P export is unavailable at " + error, remedy("9p-listen"));
     }
+    const bool has_watchdog = status.service && !status.shadow;
+    if (status.probe || !has_watchdog) report.conclude({"mount-unresponsive"});
     if (status.probe && !status.probe->ok) {
         report.add(problem("mount-unresponsive", "mount"), "The mount is not responding",
                    status.service ? "systemd will restart the daemon"
@@ -308,6 +347,7 @@ std::string how_to_renew(const responses::Status& status, const std::string& pat
 }
 
 void check_ages(const responses::Status& status, std::int64_t now, Report& report) {
+    if (status.certificates) report.conclude({"certificate-expiring"});
     for (const auto& certificate :
          status.certificates.value_or(std::vector<responses::Certificate>())) {
         if (certificate.end - now >= kCertificateWarningSeconds) continue;
@@ -317,8 +357,9 @@ void check_ages(const responses::Status& status, std::int64_t now, Report& repor
                        (is_valid ? " expires at " : " expired at ") + time_text(certificate.end),
                    how_to_renew(status, certificate.path));
     }
-    if (status.backup && now - status.backup->time > kBackupAgeSecondsMax &&
-        now - status.started > kBackupGraceSeconds) {
+    if (!status.backup || now - status.backup->time <= kBackupAgeSecondsMax) {
+        report.conclude({"backup-old"});
+    } else if (now - status.started > kBackupGraceSeconds) {
         report.add(warning("backup-old", "backup"),
                    "The last successful backup was at " + time_text(status.backup->time),
                    "Find the cause with `journalctl -u cfsgate-backup`, then run: `systemctl "
@@ -355,12 +396,16 @@ void check_node(const responses::Status& status, Report& report) {
     for (const responses::Trial& trial : status.other_trials)
         report.add(judge_other_trial(trial), trial.node);
     if (status.trial) report.add(judge_own_trial(*status.trial));
+    // An expired trial has no failure until its rollback has been tried.
+    if (!status.trial || status.trial->seconds_left > 0) report.conclude({"trial-overdue"});
+    report.conclude({"shadow-not-recording"});
     if (status.shadow) check_shadow(*status.shadow, status.store.directory, report);
     check_daemon(status, report);
     check_front_ends(status, report);
     if (status.time) check_ages(status, static_cast<std::int64_t>(*status.time), report);
     const responses::Store& store = status.store;
     if (!store.free_bytes || !store.capacity_bytes) return;
+    report.conclude({"disk-low"});
     if (auto low = judge_free_space(store.directory, *store.free_bytes, *store.capacity_bytes))
         report.add(std::move(*low));
 }

@@ -86,8 +86,17 @@ Answer Requests::answer(const Client& client, std::int32_t id, std::string_view 
         case kGetProperty: return get_property(body);
         case kVerifyToken: return verify_token(body);
         case kGetProperties: return get_properties(body);
-        default: return failed(ECHRNG);
+        default: return refuse_unknown(client, id);
     }
+}
+
+Answer Requests::refuse_unknown(const Client& client, std::int32_t id) const {
+    const std::size_t slot = std::min(static_cast<std::size_t>(id), is_logged_.size() - 1);
+    if (!is_logged_[slot].exchange(true)) {
+        log_->warn("unknown IPC operation {} from process {}; it may need a newer cfsgate", id,
+                   client.pid);
+    }
+    return failed(ECHRNG);
 }
 
 bool Requests::reads_tree(std::int32_t id) {

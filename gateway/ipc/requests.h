@@ -5,16 +5,19 @@
 
 #include <sys/types.h>
 
+#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "gateway/file_system/file_system.h"
 #include "gateway/file_system/kept_texts.h"
 #include "gateway/file_system/stored_files.h"
 #include "replication/values/values.h"
+#include "store/base/log.h"
 
 namespace cfsgate::gateway::ipc {
 
@@ -33,8 +36,9 @@ struct Answer {
 class Requests {
 public:
     /// Borrows all of them.
-    Requests(const FileSystem& files, const store::Store& store, replication::Values& values)
-        : files_(files), stored_(store), values_(values) {}
+    Requests(const FileSystem& files, const store::Store& store, replication::Values& values,
+             Logger log = null_logger())
+        : files_(files), stored_(store), values_(values), log_(std::move(log)) {}
 
     /// `body` is the request behind its header. Never waits for anything but the pages of the tree.
     Answer answer(const Client& client, std::int32_t id, std::string_view body) const;
@@ -44,6 +48,7 @@ public:
     std::atomic<std::size_t>& waiting_bytes() const { return waiting_bytes_; }
 
 private:
+    Answer refuse_unknown(const Client& client, std::int32_t id) const;
     Answer text(VirtualEntry entry, std::string_view body) const;
     Answer set_value(const Client& client, std::string_view body) const;
     Answer get_value(std::string_view body) const;
@@ -60,6 +65,9 @@ private:
     const FileSystem& files_;
     StoredFiles stored_;
     replication::Values& values_;
+    const Logger log_;
+    /// By ID. The last stands for all others, so that no client can flood the log.
+    mutable std::array<std::atomic<bool>, 65> is_logged_{};
     mutable KeptTexts kept_texts_;  ///< properties of all guests, by their names
     mutable std::atomic<std::size_t> waiting_bytes_ = 0;
 };

@@ -89,6 +89,8 @@ std::optional<MetricUpdate> metric_update(std::string_view key, std::string_view
     return update;
 }
 
+bool is_known_metric_type(std::string_view type) { return form_of(type) != nullptr; }
+
 std::vector<std::string> metric_file_layout(MetricKind kind, MetricFormat format) {
     // A name that ends in "+" counts up, and is shown as a rate.
     constexpr std::array<std::string_view, 3> kColumns{

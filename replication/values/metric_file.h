@@ -28,6 +28,9 @@ struct MetricUpdate {
 std::optional<MetricUpdate> metric_update(std::string_view key, std::string_view value,
                                           MetricFormat format = MetricFormat::Release9);
 
+/// Whether keys that begin with `type` and a slash have a file, also if its version is newer.
+bool is_known_metric_type(std::string_view type);
+
 /// The structure of the file, as arguments of `rrdtool create`: data sources, then archives.
 std::vector<std::string> metric_file_layout(MetricKind kind, MetricFormat format);
 

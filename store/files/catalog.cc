@@ -65,6 +65,7 @@ constexpr auto kCatalog = std::to_array<CatalogEntry>({
     {"lineage.copy", FileRole::Host, false},
     {"startup.choice", FileRole::Host, false},
     {"notice.NAME", FileRole::Host, false},
+    {"reported.NAME", FileRole::Host, false},
     {".pmxcfs.lockfile", FileRole::Host, false},
     {"instance", FileRole::Host, false},
     {"starttime", FileRole::Host, false},

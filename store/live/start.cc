@@ -15,6 +15,8 @@
 #include "store/files/file_sum.h"
 #include "store/files/layout.h"
 #include "store/files/notices.h"
+#include "store/files/reported.h"
+#include "store/files/segment.h"
 #include "store/files/snapshot.h"
 #include "store/recovery/deletion.h"
 #include "store/recovery/rebuild.h"
@@ -47,6 +49,33 @@ Notice possible_loss_notice(Sequence last) {
             .location = {},
             .message = "The journal was corrupt after an unclean exit, so changes after record " +
                        record + " may be lost; compare with another node or a backup"};
+}
+
+Notice history_gap_notice(const std::string& id, const std::string& damage) {
+    return {
+        .id = "history-gap-" + id,
+        .kind = "history-gap",
+        .time = std::time(nullptr),
+        .location = {},
+        .message = "The history has a gap, because " + damage + "; the current files are intact"};
+}
+
+/// The segments that the journal has left out. They stay on disk, so each start finds them again.
+/// `is_explained`: this start has already posted a notice about the journal.
+Status report_skipped_segments(const std::string& directory, std::uint64_t store_id,
+                               const std::vector<JournalSegment>& used, bool is_explained) {
+    for (const std::uint64_t number : CFSGATE_TRY(segment_numbers(directory))) {
+        if (std::ranges::count(used, number, &JournalSegment::number) > 0) continue;
+        const std::string id = "segment-" + std::to_string(number) + "-" + std::to_string(store_id);
+        if (was_reported(directory, id)) continue;
+        if (!is_explained) {
+            CFSGATE_TRY(post_notice(
+                directory, history_gap_notice(
+                               id, segment_path(directory, number) + " is corrupt or unreadable")));
+        }
+        CFSGATE_TRY(mark_reported(directory, id));
+    }
+    return {};
 }
 
 /// For a start on the same boot that follows no clean stop.
@@ -295,9 +324,12 @@ Status Start::begin_journal() {
     const auto view = CFSGATE_TRY(tree_.read());
     if (tree_is_ahead_) {
         // After a clean stop, tree.mdb has every change.
-        if (kind_ != StartKind::Clean) {
-            CFSGATE_TRY(post_notice(options_.directory, possible_loss_notice(view->journal())));
-        }
+        const std::string record = std::to_string(view->journal().value());
+        CFSGATE_TRY(post_notice(
+            options_.directory,
+            kind_ == StartKind::Clean
+                ? history_gap_notice(record, "the journal up to record " + record + " is corrupt")
+                : possible_loss_notice(view->journal())));
         CFSGATE_TRY(write_snapshot(*view));
     }
     const Status begun = write_journal_on();
@@ -357,6 +389,12 @@ Status Start::take_into_use() {
         CFSGATE_TRY(set_aside(options_.directory, bad_snapshots_[snapshots_set_aside_]));
     }
     CFSGATE_TRY(begin_journal());
+    // The next start tries again, and the tree does not need these segments.
+    if (const Status reported = report_skipped_segments(options_.directory, state_.store_id(),
+                                                        journal_->segments(), tree_is_ahead_);
+        !reported) {
+        log_->error("cannot report a gap in the history: {}", reported.error().detail);
+    }
     CFSGATE_TRY(delete_temporary_files(options_.directory));
     drop_new_store(options_.directory);
     const JournalMark mark = journal_->mark();

@@ -63,6 +63,7 @@ CASES = [
     ({"cfsgate_time_seconds": "10+15x60"}, ["CfsgateClockWrong"]),
     ({**found("internal-error"), "cfsgate_internal_errors_total": "0+0x20 1+0x40"}, ["CfsgateInternalError"]),
     (found("data-set-aside"), ["CfsgateDataSetAside"]),
+    (found("repeated-crashes", severity="warning"), ["CfsgateNotice"]),
     (found("backup-old", severity="warning"), ["CfsgateBackupOld"]),
     (found("guest-running-twice"), ["CfsgateProblem"]),
     (found("trial-pending", severity="warning"), []),

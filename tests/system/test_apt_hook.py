@@ -54,6 +54,13 @@ def test_only_a_newer_pve_cluster_is_reported(apt):
 
 
 @pytest.mark.ci
+def test_a_minor_version_is_no_reason_to_revert(apt):
+    minor = IMPLEMENTED.partition(".")[0] + ".99.0"
+    for output in install(apt, "pve-cluster", minor):
+        assert f"cfsgate: pve-cluster {minor}" in output and "apt remove" not in output
+
+
+@pytest.mark.ci
 def test_a_failing_hook_does_not_block_the_update(apt):
     (apt.root / HOOK).write_text("#!/bin/sh\nkill -KILL $$\n")
     for output in install(apt, "pve-cluster", NEWER):

@@ -85,7 +85,7 @@ def test_local_changes_are_kept_until_they_are_merged(ring):
         await_group(*ring.nodes)
     await_forks(ring.nodes, 1)
     assert "On n3, review them with: cfsgate merge" in cfsgate(ring[1], "status", code=1)
-    assert "problem      divergence: Split-brain: n3" in cfsgate(ring[1], "doctor", code=1)
+    assert "problem      divergence: n3 has unmerged" in cfsgate(ring[1], "doctor", code=1)
     assert "cfsgate_unmerged_forks 1" in cfsgate(ring[2], "metrics")
     assert "no unmerged changes" in cfsgate(ring[1], "merge", code=1)
 

@@ -364,7 +364,7 @@ def test_a_damaged_journal_beside_a_good_tree(make_daemon, tmp_path, where, end)
     assert node.store_status()["start"] == ("clean" if end == "clean" else "resumed")
     assert "the journal resumes at record" in node.daemon.log()
     kinds = [notice["kind"] for notice in node.daemon.status().get("notices", [])]
-    assert kinds == ([] if end == "clean" else ["changes-possibly-lost"])
+    assert kinds == ["history-gap" if end == "clean" else "changes-possibly-lost"]
     assert cfs.read(journal) == damaged
     node.write("after", b"after")
     node.check_content()

@@ -20,6 +20,7 @@
 #include "store/live/create.h"
 #include "store/recovery/leftovers.h"
 #include "store/rescue/checker.h"
+#include "store/tree/scan.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
@@ -207,6 +208,9 @@ private:
 
     Status reset_for_join() {
         const bool is_member = CFSGATE_TRY(is_member_store(*store_));
+        // Like pvecm, this takes a host without guests for a new one. The log names its snapshot.
+        const bool is_new = CFSGATE_TRY(store::find_guests(*CFSGATE_TRY(store_->read()))).empty();
+        const char* const kind_of_join = is_new ? "" : "reset-for-join";
         store::ConfigDbRecord joining;
         joining.is_joining = true;
         CFSGATE_TRY(store::write_config_db_record(found_.directory, joining));
@@ -214,7 +218,7 @@ private:
                    file_);
         return take_over({.tree = {},
                           .source = "an empty database",
-                          .kind = is_member ? "reset-for-resync" : "reset-for-join",
+                          .kind = is_member ? "reset-for-resync" : kind_of_join,
                           .message = is_member ? "config.db was deleted, so this node gave up its "
                                                  "previous state to receive the cluster's"
                                                : "This node gave up its previous state to join a "

@@ -104,12 +104,14 @@ Result<std::unique_ptr<Store>> replace_tree(std::unique_ptr<Store> store,
     const std::string position = std::to_string(store->journal_status().appended.value());
     const std::string before = CFSGATE_TRY(store::snapshot_with_free_name(
         store->past(), "before-config-db-" + store::folder_time(std::time(nullptr))));
-    CFSGATE_TRY(store::post_notice(options.directory,
-                                   {.id = "state-" + replacement_id(options.directory, position),
-                                    .kind = replacement.kind,
-                                    .time = std::time(nullptr),
-                                    .location = "@" + before,
-                                    .message = replacement.message}));
+    if (!replacement.kind.empty()) {
+        CFSGATE_TRY(store::post_notice(
+            options.directory, {.id = "state-" + replacement_id(options.directory, position),
+                                .kind = replacement.kind,
+                                .time = std::time(nullptr),
+                                .location = "@" + before,
+                                .message = replacement.message}));
+    }
     CFSGATE_TRY(store->sync(CFSGATE_TRY(store->take_over(takeover)).sequence));
     CFSGATE_TRY(keep_imported_lineage(*store, options.directory, replacement.tree.lineage));
     log->warn(

@@ -16,7 +16,7 @@ namespace cfsgate::gateway::daemon {
 struct Replacement {
     store::ConfigDb tree;
     std::string source;   ///< for the log and the journal
-    std::string kind;     ///< of the notice
+    std::string kind;     ///< of the notice; replace_tree() posts none if it is empty
     std::string message;  ///< of the notice
 };
 

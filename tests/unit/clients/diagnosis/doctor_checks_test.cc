@@ -123,5 +123,10 @@ TEST(DoctorChecks, AClockThatIsLateOrThatNobodyKeeps) {
     EXPECT_EQ(check_clock({false, 1000, 0, ""}).severity, Severity::Warning);
 }
 
+TEST(DoctorChecks, OnlyANewMajorVersionIsAReasonToRevert) {
+    EXPECT_THAT(check_pve_cluster("9.99.0", true).remedy, Not(HasSubstr("revert")));
+    EXPECT_THAT(check_pve_cluster("10.0.0", true).remedy, HasSubstr("revert"));
+}
+
 }  // namespace
 }  // namespace cfsgate::clients

@@ -7,12 +7,15 @@
 #include <map>
 #include <set>
 #include <string>
+#include <vector>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "clients/console/calls.h"
 #include "clients/diagnosis/doctor_checks.h"
+#include "clients/diagnosis/host_findings.h"
+#include "clients/diagnosis/mail_policy.h"
 #include "clients/terminal/status.h"
 #include "gateway/control/metrics_text.h"
 #include "gateway/health/host_record.h"
@@ -55,6 +58,9 @@ std::map<std::string, std::string> patches_by_finding() {
         {"store-in-memory", R"({"store": {"in_memory": true}})"},
         {"mass-deletion",
          R"({"notices": [{"id": "x", "kind": "mass-deletion", "message": "Gone"}]})"},
+        {"history-gap", R"({"notices": [{"id": "x", "kind": "history-gap"}]})"},
+        {"repeated-crashes", R"({"notices": [{"id": "x", "kind": "repeated-crashes"}]})"},
+        {"feature-unsupported", R"({"notices": [{"id": "x", "kind": "feature-unsupported"}]})"},
         {"nearly-full", R"({"tree": {"entries": 95}})"},
         {"data-set-aside", R"({"notices": [{"id": "x", "message": "Replaced"}]})"},
         {"config-db-outdated", R"({"config_db": {"failure": "no space"}})"},
@@ -151,6 +157,164 @@ TEST(FindingsTest, StatusDoctorTheMetricAndTheConsoleAgreeOnEachOne) {
                       .at("findings"),
                   responses::encode(status.findings));
     }
+}
+
+/// With these facts, each check of a member can pass.
+constexpr const char* kAllFacts = R"({
+    "store": {"free_bytes": 900000000, "capacity_bytes": 1000000000}, "free_descriptors": 900,
+    "probe": {"ok": true}, "certificates": [], "backup": {"time": 999000},
+    "cluster": {"links": [], "last_verification": {"equal": true}}})";
+constexpr const char* kLeftCluster = R"({"cluster": null, "mode": "local"})";
+
+responses::Status checkable_status(const std::string& patch = "{}") {
+    json status = responses::encode(status_of_member(kAllFacts));
+    status.merge_patch(json::parse(patch));
+    return responses::decode_status(status);
+}
+
+/// The timer of n1, whose messages are all accepted.
+class Mailbox {
+public:
+    /// The subjects of an hour.
+    std::string subjects(const health::Report& report) {
+        responses::Status status;
+        status.node = "n1";
+        std::string text;
+        for (int minute = 0; minute < 60; ++minute) {
+            const MailPlan plan = plan_mail(topics_, status, report, 1000);
+            topics_ = plan.sent;
+            if (plan.mail) text += plan.mail->subject + "\n";
+        }
+        return text;
+    }
+    bool resolves(const std::string& id, const health::Report& report) {
+        const std::string text = subjects(report);
+        return text.find(id, text.find("resolved: ")) != std::string::npos;
+    }
+
+private:
+    MailTopics topics_;
+};
+
+/// States of a responding daemon in which a finding is missing because it cannot be checked.
+std::multimap<std::string, std::string> obstacles_by_finding() {
+    const auto cluster = [](const std::string& part) { return R"({"cluster": {)" + part + "}}"; };
+    const std::string no_quorum = cluster(R"("quorate": false)");
+    const std::string syncing = cluster(R"("configuration": {"state": "joining"})");
+    const std::string disconnected =
+        cluster(R"("quorate": false, "configuration": {"state": "disconnected"})");
+    const std::string unsettled = cluster(R"("corosync_conf": {"modified": 999999})");
+    const std::string offline = cluster(R"("links": [{"node": 2, "link": 1}], "nodes": [
+        {"id": 1, "name": "n1", "online": true}, {"id": 2, "name": "n2"}])");
+    const std::string qdevice = R"("corosync_conf": {"qdevice_host": "192.0.2.9"})";
+    const std::string local = R"({"cluster": null, "mode": "local", "has_corosync_conf": true})";
+    const std::string notice = R"({"notices": [{"kind": "unreadable"}]})";
+    return {
+        {"write-failed", R"({"store": {"failure": "no disk"}})"},
+        {"writes-stalled", no_quorum},
+        {"disk-low", R"({"store": {"free_bytes": null}})"},
+        {"mass-deletion", notice},
+        {"history-gap", notice},
+        {"repeated-crashes", notice},
+        {"feature-unsupported", notice},
+        {"trial-overdue", R"({"trial": {"seconds_left": 0}})"},
+        {"descriptors-low", R"({"free_descriptors": null})"},
+        {"mount-unresponsive", R"({"probe": null})"},
+        {"certificate-expiring", R"({"certificates": null})"},
+        {"backup-old", R"({"backup": {"time": 1}, "started": 999999})"},
+        {"guests-unowned", no_quorum},
+        {"not-a-member", local},
+        {"node-misnamed", cluster(R"("nodes": [])")},
+        {"no-quorum", local},
+        {"no-quorum", cluster(R"("quorate": false, "is_foreign": true)")},
+        {"quorum-forced", no_quorum},
+        {"node-offline", no_quorum},
+        {"node-offline", cluster(R"("nodes": [])")},
+        {"newer-protocol", disconnected},
+        {"not-in-sync", local},
+        {"corosync-unresponsive", disconnected},
+        {"replica-differed", cluster(R"("last_verification": null)")},
+        {"no-majority", cluster(R"("requires_majority": true, "quorate": false)")},
+        {"unmerged-changes", offline},
+        {"guest-running-twice", offline},
+        {"stays-out", syncing},
+        {"link-down", offline},
+        {"link-down", cluster(R"("links": null)")},
+        {"link-down", unsettled},
+        {"qdevice-stopped", cluster(qdevice + R"(, "votes": null)")},
+        {"qdevice-not-voting", cluster(qdevice)},
+        {"reload-rejected", disconnected},
+        {"reload-missing", unsettled},
+        {"reload-missing", cluster(R"("reload_rejected": true)")},
+        {"corosync-conf-lost", syncing},
+        {"corosync-conf-unreadable", syncing},
+        {"corosync-conf-foreign", syncing},
+        {"corosync-conf-differs", syncing},
+    };
+}
+
+TEST(FindingsTest, AMailedFindingEndsOnlyWhenItsCheckPasses) {
+    auto patches = patches_by_finding();
+    // These are mailed only as problems.
+    patches["certificate-expiring"] = R"({"certificates": [{"path": "a.pem", "end": 1}]})";
+    patches["guests-unowned"] = R"({"cluster": null, "unowned_guests": [{"node": "old"}]})";
+    patches["node-offline"] = R"({"cluster": {"nodes": [
+        {"id": 1, "name": "n1", "online": true}, {"id": 2, "name": "n2"}]}})";
+    auto obstacles = obstacles_by_finding();
+    health::Report no_daemon("n1");
+    no_daemon.add(health::problem("daemon-unreachable", "daemon"), "No response", "");
+    for (const auto& [id, patch] : patches) {
+        SCOPED_TRACE(id);
+        const health::Report failed = health::assess(status_of_member(patch));
+        Mailbox mail;
+        if (mail.subjects(failed).empty()) {
+            EXPECT_FALSE(failed.findings().at(0).is_problem());
+            continue;
+        }
+        EXPECT_FALSE(mail.resolves(id, no_daemon));
+        EXPECT_FALSE(mail.resolves(id, health::assess(checkable_status(R"({"pid": "x"})"))));
+        while (const auto obstacle = obstacles.extract(id)) {
+            EXPECT_FALSE(
+                Mailbox(mail).resolves(id, health::assess(checkable_status(obstacle.mapped()))))
+                << obstacle.mapped();
+        }
+        EXPECT_TRUE(Mailbox(mail).resolves(id, health::assess(checkable_status(kLeftCluster))));
+        EXPECT_TRUE(mail.resolves(id, health::assess(checkable_status())));
+    }
+    EXPECT_THAT(obstacles, testing::IsEmpty()) << "these were not mailed";
+}
+
+TEST(FindingsTest, TheFindingsOfARemovedNodeEnd) {
+    const std::string alone = R"({"cluster": {"nodes": [{"id": 1, "name": "n1", "online": true}])";
+    Mailbox mail;
+    mail.subjects(health::assess(status_of_member(patches_by_finding().at("unmerged-changes"))));
+    EXPECT_FALSE(mail.resolves(
+        "unmerged-changes", health::assess(checkable_status(alone + R"(, "quorate": false}})"))));
+    EXPECT_TRUE(mail.resolves("unmerged-changes", health::assess(checkable_status(alone + "}}"))));
+}
+
+TEST(FindingsTest, OnlyALoginEndsAnSshFailure) {
+    const test::TempDirectory run;
+    const std::string control = run.file("control");
+    const auto has_verdict = [&](const std::string& patch) {
+        return assess_own_node(control, checkable_status(patch)).has_verdict("ssh-failed");
+    };
+    EXPECT_FALSE(has_verdict("{}")) << "a reboot has deleted the record";
+    EXPECT_TRUE(has_verdict(kLeftCluster));
+    ASSERT_TRUE(health::record_findings(
+        control, "ssh-n2", {make_finding(health::problem("ssh-failed", "SSH"), "No", "")}, "3"));
+    EXPECT_FALSE(has_verdict("{}")) << "the failure is outdated";
+    ASSERT_TRUE(health::record_findings(control, "ssh-n2", {}, "4"));
+    EXPECT_TRUE(has_verdict("{}"));
+}
+
+TEST(FindingsTest, TheGravestIsPrintedFirst) {
+    const auto status = status_of_member(R"({"store": {"in_memory": true, "trouble": "no space"},
+        "cluster": {"stray_guests": [{"vmid": 100, "node": 2}]}})");
+    const auto lines = status_lines(status, health::find_problems(status));
+    EXPECT_THAT(lines.at(1), HasSubstr("may be running twice"));
+    EXPECT_THAT(lines.at(2), HasSubstr("no space"));
+    EXPECT_THAT(lines.at(3), HasSubstr("Warning: "));
 }
 
 TEST(FindingsTest, DoesNotAdviseRemovingANodeThatVotes) {
@@ -264,7 +428,7 @@ TEST(FindingsTest, AnotherNodesFindingIsShownOnce) {
         status_lines(status, health::with_others(status, health::find_problems(status)));
     EXPECT_EQ(lines.at(0), "n1: 1 problem; problems on n2");
     EXPECT_EQ(std::ranges::count(lines, "  On n2: Bad. Fix it."), 1);
-    EXPECT_THAT(lines, Contains(HasSubstr("Split-brain: n2")));
+    EXPECT_THAT(lines, Contains(HasSubstr("n2 has unmerged changes")));
 }
 
 }  // namespace

@@ -25,8 +25,11 @@ protected:
     static health::Finding found(const char* id, const char* node = "n2") {
         return {id, responses::Severity::Problem, "summary", "remedy", node, node};
     }
-    /// The subjects of the accepted messages.
-    std::string run(int runs, const health::Findings& own = {}) {
+    /// The subjects of the accepted messages. The check of each open topic reaches a verdict.
+    std::string run(int runs, const health::Findings& findings = {}) {
+        health::Report own(status.node);
+        for (const health::Finding& finding : findings) own.add(finding, finding.node);
+        for (const MailTopic& topic : topics) own.conclude({topic.id}, topic.node);
         std::vector<std::string> subjects;
         for (int i = 0; i < runs; ++i) {
             const MailPlan plan = plan_mail(topics, status, own, 1000);
@@ -87,22 +90,6 @@ TEST_F(MailPolicyTest, AMassDeletionIsLeftOnlyToAMemberThatSawIt) {
     missed.summary = "a later one";
     missed.time = 200;
     EXPECT_EQ(run(9, {shared, missed}), "mass-deletion");
-}
-
-TEST_F(MailPolicyTest, WhatWasNotCheckedHasNotEnded) {
-    EXPECT_EQ(run(20, {found("node-offline", "n3")}), "node-offline");
-    EXPECT_EQ(run(20, {found("daemon-unreachable")}), "daemon-unreachable");
-    EXPECT_EQ(run(20, {found("no-quorum")}), "resolved: daemon-unreachable|no-quorum");
-    EXPECT_EQ(run(20), "resolved: node-offline, no-quorum");
-}
-
-TEST_F(MailPolicyTest, ARestartDoesNotRenewABackup) {
-    status.backup = {.time = 1};
-    EXPECT_EQ(run(5, {found("backup-old")}), "backup-old");
-    status.started = 2000;
-    EXPECT_EQ(run(5), "");
-    status.backup->time = 1500;
-    EXPECT_EQ(run(5), "resolved: backup-old");
 }
 
 TEST_F(MailPolicyTest, AProblemThatEndsBeforeItsDeliveryIsStillMailed) {

@@ -15,6 +15,7 @@
 #include "store/config_db/new_database.h"
 #include "store/config_db/record.h"
 #include "store/config_db/sqlite.h"
+#include "store/files/file_io.h"
 #include "store/files/notices.h"
 #include "store/files/state_file.h"
 #include "tests/support/temp_directory.h"
@@ -206,7 +207,18 @@ TEST_F(ConfigDbFaultTest, AnInterruptedStartStillTakesTheVersionsOfPmxcfs) {
     EXPECT_EQ(database->store().read().value()->head().version, Version(500));
 }
 
+TEST_F(ConfigDbFaultTest, AHostWithoutGuestsJoinsWithASnapshotButNoNotice) {
+    prepare_join();
+    ASSERT_TRUE(open_planned_store(options, null_logger()));
+    EXPECT_EQ(notice_kinds(), "");
+    EXPECT_EQ(store::list_files(directory.path(), "named.before-config-db-").value().size(), 1U);
+}
+
 TEST_F(ConfigDbFaultTest, AnInterruptedStartStillJoins) {
+    start();
+    for (const char* const path : {"nodes", "nodes/n1", "nodes/n1/lxc"}) apply(MakeDirectory{path});
+    create("nodes/n1/lxc/100.conf");
+    stop();
     ASSERT_TRUE(store::forget_config_db_written(directory.path()));  // as in a store of 56b277a
     prepare_join();
     interrupt_start();
