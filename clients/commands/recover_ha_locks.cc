@@ -39,7 +39,7 @@ Result<bool> copy_present_ha_locks(const Arguments& arguments, const store::Dire
         if (!resources || resources->empty()) return false;
         return fail(Errno::NotFound, "no node was the HA manager when the daemon stopped");
     }
-    if (std::time(nullptr) > std::time_t{manager->inode.mtime} + kLockSeconds)
+    if (std::time(nullptr) > std::time_t{manager->inode.mtime} + limits::kLockSeconds)
         return fail(Errno::TimedOut, "those of the previous store have expired");
     return true;
 }
