@@ -80,6 +80,13 @@ function(cfsgate_cold_code)
   endforeach()
 endfunction()
 
+# The linker keeps the first copy of each template instance. This makes it that of these optimized
+# libraries, in a program that also has cold code.
+function(cfsgate_link_first program)
+  list(TRANSFORM ARGN REPLACE ".+" "$<TARGET_FILE:\\0>" OUTPUT_VARIABLE files)
+  target_link_options(${program} PRIVATE LINKER:--whole-archive ${files} LINKER:--no-whole-archive)
+endfunction()
+
 # Gives the target, which has no sources, a precompiled header with the libraries that most sources
 # include, and with the further headers.
 function(cfsgate_precompile target)

@@ -5,35 +5,24 @@ add_library(cfsgate_daemon STATIC
   changes/file_locks.cc
   changes/guest_activity.cc
   changes/guest_traces.cc
-  changes/history_notes.cc
-  changes/past_trees.cc
   changes/sources.cc
   changes/tree_writer.cc
   changes/trial.cc
   changes/trial_file.cc
-  control/change_reports.cc
   control/commands.cc
   control/commands/cluster.cc
   control/commands/copies.cc
   control/commands/diagnostics.cc
-  control/commands/files.cc
   control/commands/history_purge.cc
   control/commands/merge.cc
-  control/commands/queries.cc
   control/commands/restore.cc
-  control/commands/saves.cc
-  control/commands/search.cc
   control/commands/snapshots.cc
   control/commands/status.cc
   control/commands/trial.cc
-  control/commands/watch.cc
   control/edit_boundaries.cc
   control/metrics_text.cc
   control/purge_worker.cc
-  control/server.cc
   control/target_file.cc
-  daemon/audit/audit_log.cc
-  daemon/audit/entries.cc
   daemon/certificate_times.cc
   daemon/control_component.cc
   daemon/crash_count.cc
@@ -80,7 +69,6 @@ add_library(cfsgate_daemon STATIC
   daemon/tree_report.cc
   daemon/unsupported_features.cc
   daemon/watchdog.cc
-  file_system/by_path.cc
   lifecycle/component_list.cc
   membership/cluster_id_maker.cc
   membership/corosync_conf.cc
@@ -99,5 +87,25 @@ target_link_libraries(cfsgate_daemon
   PUBLIC cfsgate_mount_options cfsgate_shadow cfsgate_fuse cfsgate_http cfsgate_ipc cfsgate_rrd cfsgate_nfs cfsgate_p9 cfsgate_health cfsgate_queries cfsgate_config_db nlohmann_json::nlohmann_json
   PRIVATE cfsgate_pve Boost::program_options PkgConfig::CRYPTO PkgConfig::SYSTEMD)
 
+# Its sources that run for each change or query, and are therefore optimized.
+add_library(cfsgate_daemon_hot STATIC
+  changes/history_notes.cc
+  changes/past_trees.cc
+  control/change_reports.cc
+  control/commands/files.cc
+  control/commands/queries.cc
+  control/commands/saves.cc
+  control/commands/search.cc
+  control/commands/watch.cc
+  control/server.cc
+  daemon/audit/audit_log.cc
+  daemon/audit/entries.cc
+  file_system/by_path.cc)
+target_link_libraries(cfsgate_daemon_hot PRIVATE cfsgate_daemon)
+target_link_libraries(cfsgate_daemon PRIVATE cfsgate_daemon_hot)
+
 add_executable(cfsgated daemon/main.cc)
 target_link_libraries(cfsgated PRIVATE cfsgate_daemon)
+cfsgate_cold_code(cfsgate_daemon cfsgate_shadow cfsgate_http cfsgated)
+cfsgate_link_first(cfsgated cfsgate_fuse cfsgate_nfs cfsgate_ipc cfsgate_gateway cfsgate_replication
+  cfsgate_store cfsgate_queries cfsgate_daemon_hot cfsgate_config_db cfsgate_model cfsgate_base)
