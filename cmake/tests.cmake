@@ -37,6 +37,9 @@ function(cfsgate_register_test preset kind name program)
     add_test(NAME ${test} COMMAND ${PROJECT_SOURCE_DIR}/build/${preset}/${folder}/${program} ${ARGN})
     set(fixture build.${preset})
   endif()
+  if(NOT CFSGATE_ALL_TESTS)
+    return()
+  endif()
   # A test that skips lacks a prerequisite, such as root. The lane is the one with the least work.
   set_tests_properties(${test} PROPERTIES TIMEOUT ${CFSGATE_TEST_SECONDS} LABELS ${kind}
     FIXTURES_REQUIRED ${fixture} RESOURCE_GROUPS guest:1

@@ -5,6 +5,9 @@ add_compile_options(-Werror)
 add_custom_target(unit_tests)
 add_subdirectory(support)
 add_subdirectory(unit)
+if(NOT CFSGATE_ALL_TESTS)
+  return()
+endif()
 add_subdirectory(system)
 add_subdirectory(fuzz)
 add_subdirectory(bench)
@@ -42,6 +45,8 @@ set_tests_properties(check.layers check.layers_self_test check.try check.try_sel
   check.format check.man_check
   check.man_self-test check.word_size PROPERTIES
   TIMEOUT ${CFSGATE_TEST_SECONDS} LABELS check)
+# It needs LLVM 22.
+cfsgate_tier(ci check.format)
 
 # Most tests wait more than they compute, so compilers and linters run beside them and get the idle
 # CPU time. `scripts/test --changed` sets CFSGATE_LINT_SINCE.

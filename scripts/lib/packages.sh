@@ -14,7 +14,7 @@ packages_to_package="dpkg-dev file git gzip python3"
 # scripts/repository.
 packages_to_publish="apt-utils gpg gpg-agent"
 # The default tier: its frameworks, the checks, and the tools whose behaviour on the mount it tests.
-packages_to_test="ansible-core btrfs-progs clang-format-22 corosync corosync-qdevice corosync-qnetd curl e2fsprogs ed git
+packages_to_test="ansible-core btrfs-progs corosync corosync-qdevice corosync-qnetd curl e2fsprogs ed git
     groff-base iproute2 libgmock-dev libgtest-dev libqb-dev nano openssl patch procps
     python3 python3-pytest rrdcached rrdtool rsync sqlite3 strace sudo tzdata unzip util-linux vim
     $packages_for_tour"
@@ -23,8 +23,8 @@ packages_for_further_tiers="chromium chromium-driver dropbear-bin mmdebstrap nfs
     prometheus systemd-container user-mode-linux"
 # The presets asan, tsan and fuzz. LLVM's symbolizer names the functions in their reports.
 packages_to_sanitize="clang-22 libclang-rt-22-dev llvm-22 mold"
-# scripts/lint; ESLint comes from npm.
-packages_to_lint="clang-tidy-22 flake8 git mypy python3 shellcheck"
+# scripts/format and scripts/lint; ESLint comes from npm.
+packages_to_lint="clang-format-22 clang-tidy-22 flake8 git mypy python3 shellcheck"
 # Only the tiers package and suites.
 packages_for_package_tier="$packages_to_publish crun gpgv libnfs-utils lintian podman"
 packages_for_suites_tier="dbench stress-ng"
