@@ -77,7 +77,9 @@ void check_corosync_responds(const responses::Cluster& cluster, Report& report) 
     report.add(problem("corosync-unresponsive", "corosync"),
                "corosync has not responded for " + std::to_string(cluster.corosync_wait_ms / 1000) +
                    " s, so saves fail, and this node's files, members and quorum may be outdated",
-               "To restart it, run: `systemctl kill -s KILL corosync; systemctl restart corosync`");
+               "If other nodes report this too, stop corosync on the node that has just started "
+               "with an outdated corosync.conf. Otherwise restart it here: `systemctl kill -s KILL "
+               "corosync; systemctl restart corosync`");
 }
 
 /// A node that has left its cluster no longer has the subjects of these checks.
