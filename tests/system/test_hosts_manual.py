@@ -18,8 +18,12 @@ def followed_procedures():
             if isinstance(node, ast.Call) and ast.unparse(node.func) in ("follow", "manual.follow")}
 
 
+# test_package.py runs it in a guest kernel, because the hosts' kernel may have no NFS client.
+IN_GUEST = {"debian.md#mount-it-over-nfs"}
+
+
 @pytest.mark.parametrize("page", manual.PAGES)
 def test_procedures_and_tests_match(page):
-    documented = set(manual.procedures(page))
+    documented = set(manual.procedures(page)) - IN_GUEST
     assert documented
     assert documented == {name for name in followed_procedures() if name.startswith(f"{page}#")}

@@ -15,7 +15,7 @@ import pytest
 
 import cfs
 import debian_guest
-from harness import findings, packages, prerequisites, released_build
+from harness import findings, manual, packages, prerequisites, released_build
 
 APT = "apt-get install --yes --no-install-recommends"
 STATE = "/var/lib/pve-cluster"
@@ -405,6 +405,13 @@ SAVER = """for ((n = 1; ; ++n)); do
     [ ! -e /run/enough ] || exit 0
     sleep 0.05
 done"""
+
+
+def test_the_nfs_mount_of_the_debian_page(host):
+    host(f"{APT} /host/cfsgate.deb; mkdir /etc/pve/app; echo 'workers = 4' >/etc/pve/app/settings")
+    for command in manual.procedures("debian.md")["debian.md#mount-it-over-nfs"]:
+        output = host(command.text)
+    assert [output] == command.lines and host.mounted("/srv/pve") == "nfs"
 
 
 def mount_over_nfs(host, place, port=None):

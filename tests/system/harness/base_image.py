@@ -17,7 +17,8 @@ INSTALLED = ["systemd", "systemd-sysv", "dbus", "libpam-systemd", "openssh-serve
              "ifupdown", "procps", "netbase", "hostname"]
 # Not installed, so that a test fails if the product needs one that the manual does not name.
 OFFERED = ["corosync", "corosync-qdevice", "corosync-qnetd", "curl", "openssl", "rsync",
-           "systemd-container", "inotify-tools", "sqlite3", "busybox", "gpg", "wget", "postfix"]
+           "systemd-container", "inotify-tools", "sqlite3", "busybox", "gpg", "wget", "postfix",
+           "bubblewrap"]
 # The hosts share this machine's kernel and disk.
 MASKED = ["fstrim.timer", "e2scrub_all.timer", "e2scrub_reap.service", "apt-daily.timer",
           "apt-daily-upgrade.timer", "dpkg-db-backup.timer", "console-getty.service"]

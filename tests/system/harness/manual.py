@@ -122,7 +122,7 @@ def _resembles(output, shown):
 
 def _token(example, outputs):
     kind = example.partition(":")[0]
-    token = re.search(rf"{re.escape(kind)}:\S+", "\n".join(outputs))
+    token = re.search(rf"{re.escape(kind)}:\S+", "\n".join(reversed(outputs)))
     assert token, f"expected a {kind} token in {outputs}"
     return token[0]
 

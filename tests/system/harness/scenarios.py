@@ -17,7 +17,8 @@ def install_cfsgate(lab, hosts):
             follow(lab, "migrate.md#migrate-a-node", as_host)
         else:
             follow(lab, "debian.md#install-cfsgate", as_host)
-            follow(lab, "debian.md#prepare-a-host-for-a-cluster", as_host)
+            follow(lab, "debian.md#check-the-installation", as_host)
+            follow(lab, "debian.md#create-roots-key", as_host)
     on_each(hosts, install)
 
 
@@ -37,7 +38,7 @@ def allow_ssh(lab, source, target):
                {"n2": source.name, "n1": target.name, "192.0.2.1": target.address})
     else:
         authorize_key(source, target)
-        follow(lab, "debian.md#set-up-ssh-between-hosts",
+        follow(lab, "debian.md#reach-a-host-outside-the-cluster",
                {"n1": source.name, "n2": target.name, "192.0.2.2": target.address})
 
 
