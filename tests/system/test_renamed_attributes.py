@@ -9,7 +9,7 @@ import cfs
 def cached_mode(descriptor):
     """Requests only the mode, like a permission check. An invalid ctime would refresh all."""
     path = f"/proc/{os.getpid()}/fd/{descriptor}"
-    return cfs.run("stat", "-Lc", "%a", path, check=True).stdout.decode().strip()
+    return cfs.run("stat", "-Lc", "%a", path, check=True).stdout.strip()
 
 
 def test_the_rename_of_a_save_invalidates_nothing(daemon):

@@ -175,7 +175,8 @@ TEST(PlanJoin, NamesAllProblemsAtOnce) {
 /// Without a key, it has no quorum.
 SurveyedMember offering(const std::string& name, const std::string& text, const std::string& key,
                         const std::string& previous_key = "") {
-    return surveyed(name, {.stored = text, .quorate = !key.empty(), .key = key, .previous_key = previous_key});
+    return surveyed(
+        name, {.stored = text, .quorate = !key.empty(), .key = key, .previous_key = previous_key});
 }
 
 TEST(PlanCatchUp, TakesTheNewestOfItsOwnCluster) {
@@ -183,13 +184,18 @@ TEST(PlanCatchUp, TakesTheNewestOfItsOwnCluster) {
     const std::string newer = recorded("after-addnode.conf");
     const std::string foreign = replaced(newer, "testcl", "other");
     const RingFiles own{old, "key"};
-    const auto all = [&](const Survey& others) { return steps(plan_catch_up("node1", own, others)); };
+    const auto all = [&](const Survey& others) {
+        return steps(plan_catch_up("node1", own, others));
+    };
     const Texts configuration{"write /etc/corosync/corosync.conf",
                               "check the corosync configuration"};
-    EXPECT_EQ(all({offering("n2", old, "key"), offering("n3", newer, ""), offering("n4", newer, "key")}), configuration);
+    EXPECT_EQ(
+        all({offering("n2", old, "key"), offering("n3", newer, ""), offering("n4", newer, "key")}),
+        configuration);
     EXPECT_EQ(all({offering("n2", newer, "new")}),
               (Texts{"write /etc/corosync/authkey", configuration[0], configuration[1]}));
-    EXPECT_EQ(all({offering("n2", old, ""), offering("n3", old, "new")}), Texts{"write /etc/corosync/authkey"});
+    EXPECT_EQ(all({offering("n2", old, ""), offering("n3", old, "new")}),
+              Texts{"write /etc/corosync/authkey"});
     EXPECT_EQ(all({surveyed("n2", {.stored = old, .key = "new"})}), Texts()) << "it has no quorum";
     // A local edit is the administrator's.
     EXPECT_EQ(all({offering("n2", replaced(old, "secauth", "# secauth"), "key")}), Texts());
@@ -214,12 +220,13 @@ TEST(PlanCatchUp, KeepsItsKeyWhileAnExchangeIsUnfinished) {
     };
     EXPECT_EQ(written(plan_catch_up("node1", off, {exchanged, not_yet})), "old");
     // The exchange is done, and only its last step was cut short on a member.
-    EXPECT_EQ(written(plan_catch_up("node1", own, {offering("n3", text, "new"), exchanged})), "new");
+    EXPECT_EQ(written(plan_catch_up("node1", own, {offering("n3", text, "new"), exchanged})),
+              "new");
     const Texts write{"write /etc/corosync/authkey"};
     EXPECT_EQ(steps(plan_catch_up("node1", off, {exchanged})), write);
-    EXPECT_EQ(
-        steps(plan_catch_up("node1", {text, ""}, {offering("n2", text, ""), offering("n3", text, "new")})),
-        write);
+    EXPECT_EQ(steps(plan_catch_up("node1", {text, ""},
+                                  {offering("n2", text, ""), offering("n3", text, "new")})),
+              write);
 }
 
 TEST(PlanAddnode, IsDoneOnce) {

@@ -13,7 +13,8 @@ namespace cfsgate::clients {
 namespace {
 
 std::string pair_at(std::uint64_t version) {
-    return with_config_version(with_member(make_configuration(cluster()), second()).value(), version)
+    return with_config_version(with_member(make_configuration(cluster()), second()).value(),
+                               version)
         .value();
 }
 

@@ -91,7 +91,8 @@ TEST(RollbackWithoutQuorum, CountsEveryListedMemberThatIsNotReachable) {
 
 TEST(RollbackWithoutQuorum, CountsTheOthersUnderThePreviousTextToo) {
     const std::string pair = pair_configuration();
-    EXPECT_FALSE(can_restore_alone(replaced(pair, "quorum {", "quorum {\n  two_node: 1"), pair, false));
+    EXPECT_FALSE(
+        can_restore_alone(replaced(pair, "quorum {", "quorum {\n  two_node: 1"), pair, false));
 }
 
 TEST(RollbackWithoutQuorum, GivesTheQDeviceToTheOthersUnlessTheReachableNodesDependOnIt) {
@@ -100,7 +101,8 @@ TEST(RollbackWithoutQuorum, GivesTheQDeviceToTheOthersUnlessTheReachableNodesDep
     const std::string heavy_third = with_votes(equal, "node3", 2).value();
     EXPECT_FALSE(can_restore_without_quorum({heavy, {heavy_third}, true}, {"node1", "node2"}));
 
-    const std::string device = with_device(pair_configuration(), {"10.0.0.9", "ffsplit", 1}).value();
+    const std::string device =
+        with_device(pair_configuration(), {"10.0.0.9", "ffsplit", 1}).value();
     EXPECT_FALSE(can_restore_alone(device, replaced(device, "10.0.0.9", "10.0.0.8"), true))
         << "each side could have the vote of its own server";
 }

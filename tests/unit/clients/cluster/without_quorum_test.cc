@@ -273,7 +273,8 @@ TEST(PlanMend, ATreeThatWouldStopTheNextStartGetsTheFileThatRuns) {
 TEST(PlanMend, AMemberIsReachedAtItsNewAddress) {
     const ClusterState host = alone_of_two();
     const std::vector<SavedConfiguration> saved{{"file", *host.local.file, {}}};
-    const Plan known = plan_repair(with_second_stopped(host), saved, {{"node2", "10.9.0.2", CorosyncFiles()}});
+    const Plan known =
+        plan_repair(with_second_stopped(host), saved, {{"node2", "10.9.0.2", CorosyncFiles()}});
     ASSERT_EQ(steps(known).size(), 5U);
     EXPECT_EQ(known.steps[3].action.target.addresses.at(0), "10.9.0.2");
 }
