@@ -12,6 +12,10 @@ import threading
 import time
 
 WATCHDOG_SECONDS = 60
+WATCHDOG_MARKER = "/run/watchdog-mux.active"  # exists while the watchdog has a client
+
+watchdog_clients = set()
+watchdog_lock = threading.Lock()
 ENABLED = "/etc/systemd/system/multi-user.target.wants"
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin", "INVOCATION_ID": "0" * 32}
 CAPABILITIES = ("-all,+chown,+dac_override,+ipc_lock,+lease,+net_bind_service,+sys_admin,"
@@ -224,11 +228,18 @@ def watch(client):
     """Powers the node off unless the client keeps writing, or closes after the magic 'V'."""
     client.settimeout(WATCHDOG_SECONDS)
     last = b""
+    with watchdog_lock:
+        watchdog_clients.add(client)
+        os.makedirs(WATCHDOG_MARKER, exist_ok=True)
     with client, contextlib.suppress(TimeoutError):
         with contextlib.suppress(ConnectionError):
             while byte := client.recv(1):
                 last = byte
         if last == b"V":
+            with watchdog_lock:
+                watchdog_clients.remove(client)
+                if not watchdog_clients:
+                    os.rmdir(WATCHDOG_MARKER)
             return
         time.sleep(WATCHDOG_SECONDS)
     log("watchdog: fenced")
