@@ -30,8 +30,8 @@ def test_the_page_runs_as_written(debian):
     n1, n2, n3 = nodes
     assert "permitrootlogin yes" not in n1("sshd -T")
     on_each([*nodes, client], lambda one: follow(debian, "debian.md#install-cfsgate", as_host(one)))
-    assert n1("ls /etc/pve").split() == ["local", "lxc", "openvz", "qemu-server"]
-    assert len(n1("ls -A /etc/pve").split()) == 10
+    assert n1("ls /etc/pve").split() == ["cluster-id", "local", "lxc", "openvz", "qemu-server"]
+    assert len(n1("ls -A /etc/pve").split()) == 11
     follow(debian, "debian.md#create-the-cluster")
     follow(debian, "debian.md#check-the-replication")
     assert "ok" not in ssh_levels(n1)

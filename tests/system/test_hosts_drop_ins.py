@@ -87,7 +87,7 @@ def test_hooks_run_as_on_pmxcfs_and_the_daemon_stays_confined(proxmox):
     hook = fields(on_pmxcfs["ExecStartPre"])
     daemon = fields(n1(f"{PRIVILEGES} /proc/{n1.unit(UNIT, 'MainPID')}/status"))
     assert (daemon["Umask:"], daemon["NoNewPrivs:"]) == ("0027", "1")
-    assert int(daemon["CapBnd:"], 16).bit_count() == 8
+    assert int(daemon["CapBnd:"], 16).bit_count() <= 8 < int(hook["CapBnd:"], 16).bit_count()
     assert int(daemon["Seccomp_filters:"]) > int(hook["Seccomp_filters:"])
     assert n1.unit(UNIT, "DevicePolicy") == "closed"
 
@@ -96,7 +96,7 @@ def test_hooks_run_as_on_pmxcfs_and_the_daemon_stays_confined(proxmox):
 
 @pytest.mark.parametrize("lines", [
     [f"ExecStartPre={TOUCH_MOUNT}"],
-    ["ExecCondition=/bin/sh -c 'ls /etc/pve; true'"],
+    ["ExecCondition=/bin/ls /etc/pve"],
     [f"ExecStopPost={TOUCH_MOUNT}", "TimeoutStopSec=infinity"],
     [*(f"{hook}=" for hook in HOOKS), f"ExecStartPre={TOUCH_MOUNT}"],
     ["ExecStart=", f"ExecStart=/bin/sh -ec '{TOUCH_MOUNT}; exec pmxcfs -f'"],
@@ -196,6 +196,15 @@ def test_a_failed_migration_can_be_reverted(proxmox, before):
     assert n1(f"readlink /proc/{n1.unit(UNIT, 'MainPID')}/exe") == "/usr/bin/bash"
     assert outcomes.guests(n1) == {100: "n1", 101: "n1"}
     assert n1("dpkg --audit; find /var/lib -maxdepth 1 -name cfsgate-migrating") == ""
+
+
+def test_a_revert_is_refused_while_pmxcfs_could_not_start(proxmox):
+    n1 = start(proxmox)
+    n1("mkdir /etc/pve/nodes/n2; touch /etc/pve/nodes/n2/lxc")
+    assert "nodes/n2/lxc" in n1("! apt remove cfsgate-pmxcfs 2>&1")
+    n1("rm /etc/pve/nodes/n2/lxc")
+    follow(proxmox, "migrate.md#revert-to-pmxcfs")
+    assert outcomes.guests(n1) == {100: "n1"}
 
 
 def test_a_migration_succeeds_if_no_daemon_is_meant_to_run(proxmox):
