@@ -44,21 +44,26 @@ public:
     Status run() {
         const MemberNames ring = CFSGATE_TRY(connected_members());
         // Storing needs quorum. It can free a QDevice's vote for the members that miss it.
-        const bool is_stored = !risks_second_quorum(rollback_, ring) &&
-                               local_.perform(StoreConfiguration{rollback_.restored}).has_value();
-        Status done = is_stored ? finish_stored() : restore_outside_tree();
+        const bool is_stored = !risks_second_quorum(rollback_, ring) && try_to_store();
+        Status done = is_stored ? finish_stored(ring) : restore_outside_tree();
         if (is_stored || !done_.empty()) report_offline_members();
         return done;
     }
 
 private:
-    Status finish_stored() {
+    /// A write that reports an error may have taken effect all the same.
+    bool try_to_store() {
+        if (local_.perform(StoreConfiguration{rollback_.restored})) return true;
+        const auto stored = local_.tree().read("corosync.conf");
+        return stored && *stored == rollback_.restored;
+    }
+
+    /// The members of `ring` may have the text already.
+    Status finish_stored(const MemberNames& ring) {
         CommandClock& clock = environment_.clock();
         const auto is_slow = [&] { return obstacle(were_online_, version_); };
         if (wait_until(clock, kAutomaticReloadTimeout, is_slow).empty()) return {};
-        for (const std::string& name : were_online_) {
-            if (install(name, rollback_.restored)) done_.push_back(name);
-        }
+        install_in_safe_order(were_online_, ring);
         [[maybe_unused]] const auto reloaded = local_.perform(ReloadCorosync{});  // checked below
         wait_until(clock, kReloadTimeout, [&] { return obstacle(done_, original_version_); });
         const std::string left = obstacle({}, original_version_);
@@ -78,7 +83,14 @@ private:
                                               ", and a rollback without them is not safe") +
                             ", so corosync.conf stays as it is" + kRepeatLater);
         }
-        CFSGATE_TRY(install_in_safe_order(reachable));
+        const MemberNames skipped = install_in_safe_order(reachable, {});
+        if (!contains(done_, self_)) {
+            return fail(Errno::InputOutput,
+                        (skipped.empty() ? "cannot restore corosync.conf on this node"
+                                         : "a rollback on " + joined(skipped) +
+                                               " is not safe without the members that failed") +
+                            (done_.empty() ? kRepeatLater : kStoreLater + done_.front()));
+        }
         // Quorum may depend on a QDevice that the failed text has stopped or misdirected. The wait
         // below shows whether the restarts worked.
         for (const std::string& name : has_qdevice(rollback_.restored) ? done_ : MemberNames()) {
@@ -137,8 +149,8 @@ private:
     }
 
     /// A member can be lost at any moment, so every state on the way must be safe to remain in.
-    Status install_in_safe_order(MemberNames pending) {
-        MemberNames unsure;
+    /// `unsure` may have the restored text. Returns the members for which it would not be safe.
+    MemberNames install_in_safe_order(MemberNames pending, MemberNames unsure) {
         while (const auto next = next_to_restore(rollback_, done_, unsure, pending)) {
             std::erase(pending, *next);
             const Status installed = install(*next, rollback_.restored);
@@ -147,12 +159,7 @@ private:
             environment_.report("Warning: cannot restore corosync.conf on " + *next + ": " +
                                 installed.error().detail);
         }
-        if (contains(done_, self_)) return {};
-        std::string text = pending.empty() ? "cannot restore corosync.conf on this node"
-                                           : "without " + joined(unsure) + ", a rollback on " +
-                                                 joined(pending) + " is not safe";
-        text += done_.empty() ? kRepeatLater : kStoreLater + done_.front();
-        return fail(Errno::InputOutput, text);
+        return pending;
     }
 
     /// Succeeds if the node's corosync cannot count votes by a replaced text any more.

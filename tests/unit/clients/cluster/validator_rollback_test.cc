@@ -96,9 +96,12 @@ TEST(RollbackWithoutQuorum, CountsTheOthersUnderThePreviousTextToo) {
 }
 
 TEST(RollbackWithoutQuorum, GivesTheQDeviceToTheOthersUnlessTheReachableNodesDependOnIt) {
-    const std::string equal = with_device(trio_configuration(), {"10.0.0.9", "lms", 2}).value();
-    const std::string heavy = with_votes(equal, "node1", 5).value();
-    const std::string heavy_third = with_votes(equal, "node3", 2).value();
+    const auto weighted = [](const std::string& node, std::uint32_t votes) {
+        const std::string text = with_votes(trio_configuration(), node, votes).value();
+        return with_device(text, {"10.0.0.9", "lms", 2}).value();
+    };
+    const std::string heavy = weighted("node1", 5);
+    const std::string heavy_third = weighted("node3", 2);
     EXPECT_FALSE(can_restore_without_quorum({heavy, {heavy_third}, true}, {"node1", "node2"}));
 
     const std::string device =
