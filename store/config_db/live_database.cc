@@ -214,6 +214,10 @@ Result<std::optional<std::string>> check_copied_wal(const std::string& file) {
     const std::string wal = without_links(file) + "-wal";
     const UniqueFd fd(::open(wal.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
     if (!fd.valid() && errno != ENOENT) return fail_posix(errno, wal);
+    if (!fd.valid() && wal != file + "-wal" && exists(file + "-wal")) {
+        return fail(Errno::Invalid, file + " is a symbolic link, so its log must be " + wal +
+                                        " instead of " + file + "-wal");
+    }
     const ReadAt read = read_at_descriptor(fd.get(), wal);
     if (!fd.valid() || CFSGATE_TRY(read(0, 1)).empty()) {
         return Note(wal + " is missing or empty; if the database was copied while pmxcfs ran, it " +

@@ -71,20 +71,32 @@ Result<std::optional<std::uint64_t>> WalReader::find_damage(const ReadAt& read) 
 }
 
 Result<bool> WalReader::has_only_leftovers() const {
-    const auto salts_of = [this](std::uint64_t frame) {
-        return read_(offset_of(frame) + 8, salts_.size());
+    // The size of the database, which only a commit has, and the salts.
+    const auto marks_of = [this](std::uint64_t frame) {
+        return read_(offset_of(frame) + 4, 4 + salts_.size());
     };
-    const std::string first = CFSGATE_TRY(salts_of(frames()));
-    if (first.empty()) return CFSGATE_TRY(read_(offset_of(frames()), 1)).empty();
+    const std::string uncommitted = std::string(4, '\0') + salts_;
+    std::uint64_t frame = frames();
+    // A writer that was killed leaves such frames, and later transactions overwrite only some.
+    while (CFSGATE_TRY(marks_of(frame)) == uncommitted) ++frame;
+    const std::string marks = CFSGATE_TRY(marks_of(frame));
+    if (marks.size() < uncommitted.size()) {
+        // The kill can also come between the header of a frame and its page.
+        const std::uint64_t last = frame == frames() ? frame : frame - 1;
+        const std::uint64_t whole = offset_of(frame) - offset_of(last);
+        const std::size_t bytes = CFSGATE_TRY(read_(offset_of(last), whole + 1)).size();
+        return bytes == whole || (whole > 0 && bytes == kFrameHeaderBytes);
+    }
+    const std::string first = marks.substr(4);
     // A reset increments the first salt and replaces the second.
     const std::uint32_t resets = big_endian_at(salts_, 0) - big_endian_at(first, 0);
     if (resets == 0 || resets > kLeftoverResetsMax ||
         big_endian_at(first, 4) == big_endian_at(salts_, 4) || big_endian_at(first, 4) == 0) {
         return false;
     }
-    for (std::uint64_t frame = frames() + 1;; ++frame) {
-        const std::string salts = CFSGATE_TRY(salts_of(frame));
-        if (salts.empty() || salts == salts_) return salts.empty();
+    while (true) {
+        const std::string later = CFSGATE_TRY(marks_of(++frame));
+        if (later.empty() || later.ends_with(salts_)) return later.empty();
     }
 }
 

@@ -226,6 +226,34 @@ def test_frames_of_an_earlier_generation_are_no_damage(reused_wal, size):
     assert run("show", "--from", reused_wal.with_name("config.db"), "f") == "3"
 
 
+def test_the_frames_of_an_unfinished_transaction_are_no_damage(tmp_path, target):
+    """A killed writer leaves them, and they stay behind the transactions of the next one."""
+    database, wal = target / "config.db", target / "config.db-wal"
+    cfs.make_database(database, [(2, 0, 8, "f", b"old")])
+    with contextlib.closing(sqlite3.connect(database, isolation_level=None)) as writer:
+        writer.executescript("""PRAGMA journal_mode=WAL; PRAGMA cache_size=1;
+            UPDATE tree SET data = CAST('1' AS BLOB) WHERE name = 'f';
+            BEGIN; UPDATE tree SET data = zeroblob(200000) WHERE name = 'f';""")
+        assert wal.stat().st_size > frame_at(10)
+        killed = shutil.copytree(target, tmp_path / "killed")
+        writer.execute("ROLLBACK")
+        writer.execute("UPDATE tree SET data = ? WHERE name = 'f'", (b"2",))
+        assert run("show", "--from", shutil.copytree(target, tmp_path / "next") / database.name,
+                   "f") == "2"
+    for size in (None, frame_at(5) + 24):
+        if size:
+            os.truncate(killed / wal.name, size)
+        assert run("show", "--from", killed / database.name, "f") == "1"
+    os.truncate(killed / wal.name, frame_at(4) + 2000)
+    assert "incomplete" in run("show", "--from", killed / database.name, "f", code=1)
+
+
+def test_a_wal_beside_a_link_is_not_ignored(reused_wal, tmp_path):
+    (tmp_path / "link").symlink_to(reused_wal.with_name("config.db"))
+    reused_wal.rename(tmp_path / "link-wal")
+    assert "its log must be" in run("show", "--from", tmp_path / "link", "f", code=1)
+
+
 def flipped(offset):
     return lambda wal: wal[:offset] + bytes([wal[offset] ^ 1]) + wal[offset + 1:]
 
