@@ -126,8 +126,9 @@ private:
         if (is_gap_origin(edit_.origin)) {
             return refuse(Errno::Invalid,
                           "it is the net result of a gap in the history, and may stand for several "
-                          "edits; to return to the state before the gap: " +
-                              restore_command(edit_.files.front()));
+                          "edits; restore a version from before the gap, or delete a file that "
+                          "had none; to list the versions: cfsgate history " +
+                              shell_operand(edit_.files.front().earlier_path()));
         }
         if (edit_.transferred) {
             return refuse(

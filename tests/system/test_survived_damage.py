@@ -90,3 +90,14 @@ def test_handovers_are_no_crashes(make_daemon):
         daemon.replace()
         cfs.wait_for(daemon.answers, "the next daemon responds", 30)
     assert kinds(daemon) == [] and "crashed" not in daemon.log()
+
+
+def test_check_names_a_record_that_is_corrupt_under_the_running_daemon(make_daemon):
+    daemon = make_daemon().start()
+    cfs.write(daemon.path("note"), b"MARKER")
+    cfs.write(daemon.path("later"), b"content")
+    assert "note:" not in daemon.client("check").stdout
+    overwrite(daemon, b"MARKER")
+    assert "restart the daemon" in daemon.client("check").stdout
+    daemon.restart()
+    assert kinds(daemon) == ["history-gap"]
