@@ -110,6 +110,17 @@ def test_a_restart_ends_although_a_hook_waits_for_the_mount(proxmox, lines):
     assert "mount handover timed out" in n1("journalctl --sync; journalctl -u cfsgate-limit-wait")
 
 
+def test_a_crash_just_after_a_timeout_is_limited_too(proxmox):
+    """The start hook outlasts its failed call, and the next hook kills the daemon that follows."""
+    n1 = start(proxmox)
+    previous = n1.unit(UNIT, "MainPID")
+    drop_in(n1, "ExecStartPre=-/bin/sh -c 'ls /etc/pve; sleep 2'",
+            "ExecStartPost=-/bin/sh -c 'mkdir /run/once && kill -KILL $MAINPID && sleep 2'")
+    n1(f"systemctl --no-block restart {UNIT}")
+    outcomes.wait_for(lambda: n1.succeeds("test -e /run/once"), "the daemon is killed", SECONDS)
+    await_next_daemon(n1, previous)
+
+
 def test_hooks_that_run_beside_the_daemon_use_the_mount_and_keep_it(proxmox):
     n1 = start(proxmox)
     drop_in(n1, "ExecStartPre=/bin/sleep 3", "ExecStartPost=/bin/touch /etc/pve/started",
