@@ -75,13 +75,16 @@ std::string differences(const World& before, const World& after) {
     return names;
 }
 
-std::string stranded_member(const World& world) {
+std::string stranded_member(const World& world, const std::vector<std::size_t>& booted) {
     for (const Host& host : world.hosts) {
         if (!host.corosync ||
             host.corosync->config->version <= world.version_before_rollback.value_or(UINT64_MAX)) {
             continue;
         }
-        for (const Host& other : world.hosts) {
+        // After an aborted rollback, a member must follow the side that has quorum.
+        if (!host.is_quorate && std::ranges::any_of(world.hosts, &Host::is_quorate)) continue;
+        for (const std::size_t index : booted) {
+            const Host& other = world.hosts[index];
             if (other.files.contains(kConfFile) && other.can_log_in_to(host) &&
                 other.entry_in(*host.corosync->config) != nullptr &&
                 (!other.corosync || other.partition != host.partition)) {
@@ -90,6 +93,17 @@ std::string stranded_member(const World& world) {
         }
     }
     return "";
+}
+
+bool has_second_quorum(const World& before, const World& after, const Host& host) {
+    if (!host.is_quorate || !before.hosts[0].corosync) return false;
+    const RingConfig& old = *before.hosts[0].corosync->config;
+    // Forced quorum and two_node allow two sides under any configuration.
+    if (host.corosync->expected_votes || old.two_node) return false;
+    return std::ranges::any_of(after.hosts, [&](const Host& other) {
+        return other.is_quorate && other.partition != host.partition &&
+               other.corosync->config->text == old.text && host.corosync->config->text != old.text;
+    });
 }
 
 std::string member_states(const World& before, const World& after, const Shape& shape) {

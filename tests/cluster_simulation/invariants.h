@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "tests/cluster_simulation/use_cases.h"
 
@@ -17,9 +18,12 @@ std::string differences(const World& before, const World& after);
 std::string cluster_defect(const UseCase& use_case, const World& before, const World& after,
                            bool is_qdevice_excused);
 
-/// A member that is not in the ring of a host which runs the text of a rollback, and which it can
+/// One of `booted` that is not in the ring of a host which runs the text of a rollback, and which it can
 /// reach over SSH; empty if there is none.
-std::string stranded_member(const World& world);
+std::string stranded_member(const World& world, const std::vector<std::size_t>& booted);
+
+/// Whether `host` has quorum by a new configuration, beside a partition that has it by the old one.
+bool has_second_quorum(const World& before, const World& after, const Host& host);
 
 /// Two characters for each member. The first is Q if it has quorum, r if its corosync only runs,
 /// and - otherwise. The second is = if it runs the settings of `before`, and * otherwise.

@@ -35,11 +35,13 @@ std::vector<Loss> losses_of(const Shape& shape, const UseCase& use_case) {
     return losses;
 }
 
-void boot_members(Session& session, const Shape& shape) {
+std::vector<std::size_t> boot_members(Session& session, const Shape& shape) {
+    std::vector<std::size_t> booted;
     for (std::size_t i = 0; i < shape.nodes; ++i) {
         Host& host = session.world.hosts[i];
         if (host.is_on) continue;
         host.is_on = true;
+        booted.push_back(i);
         Process process{session, host};
         for (const Service service : {Service::Daemon, Service::Corosync, Service::QDevice}) {
             // The invariants show whether a unit that failed was needed.
@@ -47,6 +49,7 @@ void boot_members(Session& session, const Shape& shape) {
                 perform_simulated(process, host, StartService{service});
         }
     }
+    return booted;
 }
 
 }  // namespace cfsgate::clients::simulation

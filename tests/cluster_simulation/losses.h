@@ -31,7 +31,7 @@ struct Loss {
 /// Those that apply. HA would fence the nodes that lose quorum, so a shape with HA has none.
 std::vector<Loss> losses_of(const Shape& shape, const UseCase& use_case);
 
-/// Starts every member that is off, as its units do at boot. No administrator helps.
-void boot_members(Session& session, const Shape& shape);
+/// Starts every member that is off, as its units do at boot. No administrator helps. Returns them.
+std::vector<std::size_t> boot_members(Session& session, const Shape& shape);
 
 }  // namespace cfsgate::clients::simulation

@@ -80,7 +80,7 @@ ScenarioResult Scenario::run(const std::string& fault) const {
         result.succeeded = outcome.code == 0;
         if (case_.is_harmful) {
             check_failure(world, outcome);
-            if (!outcome.says("All changes were rolled back"))
+            if (case_.must_work && !outcome.says("All changes were rolled back"))
                 world.violate("usable", complaint_of(outcome));
         } else if (result.succeeded) {
             check_success(session, "success");
@@ -165,15 +165,17 @@ void Scenario::run_with_loss(Session& session, const Loss& loss, std::size_t cha
         host.corosync->config->settings != was.corosync->config->settings) {
         world.violate("rollback", "corosync on " + host.label + " still runs the change");
     }
+    if (result.succeeded && has_second_quorum(before_, world, host))
+        world.violate("split", "the command has succeeded with two quorate sides");
     // First into the partition, where they may complete a second quorum.
-    boot_members(session, shape_);
+    const std::vector<std::size_t> booted = boot_members(session, shape_);
     world.advance(kReactionTime);
     for (Host& one : world.hosts) one.network = Network::Intact;
     world.settle();
     world.advance(kReactionTime);
     result.ending = member_states(before_, world, shape_);
     if (loss.kind != Loss::Kind::Off) return;
-    const std::string stranded = stranded_member(world);
+    const std::string stranded = stranded_member(world, booted);
     if (!stranded.empty()) world.violate("rejoin", stranded + " did not rejoin after its boot");
 }
 

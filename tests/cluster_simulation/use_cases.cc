@@ -286,9 +286,13 @@ void add_rollback_cases(const Shape& shape, std::vector<UseCase>& cases) {
             session.world.hosts[0].files["/root/edited"] = text;
             return true;
         };
+        // With equal votes, the member that is off could have quorum through the QDevice alone.
+        const bool is_unsafe =
+            !votes.empty() && shape.has_qdevice() && shape.outage == Outage::OneNode;
         cases.push_back({.name = name,
                          .line = "cluster edit --file /root/edited",
                          .is_done = has_setting(kIsolatingSetting),
+                         .must_work = !is_unsafe,
                          .prepare = write_edit,
                          .may_lose_quorum = true,
                          .is_harmful = true});

@@ -104,7 +104,7 @@ def test_remove_names_the_files_that_still_mention_the_node():
     with machines.Machines(1) as hosts:
         node = hosts[1]
         node.cfsgate("cluster", "create", "lab")
-        for path, text in {"status.cfg": "server dead.example.org", "c.cfg": "deadline",
+        for path, text in {"status.cfg": "comment moved%0Adead", "c.cfg": "deadline",
                            "nodes/dead/config": "description: dead",
                            "storage.cfg": "dir: d\n\tnodes n1,dead\n"}.items():
             save(node, path, text)

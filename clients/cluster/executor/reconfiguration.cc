@@ -12,6 +12,7 @@
 #include "clients/cluster/executor/procedures.h"
 #include "clients/cluster/executor/rollback.h"
 #include "clients/cluster/formats/lists.h"
+#include "clients/cluster/model/rollback_rules.h"
 #include "clients/terminal/output.h"
 
 namespace cfsgate::clients {
@@ -42,6 +43,18 @@ Result<std::string> newer_than_own_file(LocalNode& local, const std::string& tex
     const std::string own = CFSGATE_TRY(local.own_configuration());
     if (own == text || version_in(own) < version_in(text)) return text;
     return with_config_version(text, version_in(own) + 1);
+}
+
+/// Members that left during a change may not have loaded it, and then count votes as before.
+Status check_lost_members(const Rollback& change, std::vector<std::string> were_online,
+                          const std::vector<std::string>& online) {
+    const std::vector<ListedNode> members = members_in(change.restored);
+    std::erase_if(were_online, [&](const std::string& name) {
+        return contains(online, name) || find_member(members, name) == nullptr;
+    });
+    if (were_online.empty() || !risks_second_quorum(change, online)) return {};
+    return fail(Errno::TimedOut, "lost " + joined(were_online) +
+                                     " during the change, so two partitions could have quorum");
 }
 
 /// Polls until this node and `nodes` are all connected on `links`.
@@ -90,6 +103,8 @@ Status run_procedure(Environment& environment, const ChangeConfiguration& change
     LocalNode& local = environment.local();
     CommandClock& clock = environment.clock();
     const std::string text = CFSGATE_TRY(newer_than_own_file(local, change.text));
+    const Rollback changed{text, {CFSGATE_TRY(local.tree().read("corosync.conf"))}};
+    const std::vector<std::string> were_online = CFSGATE_TRY(local.daemon_status()).online;
     CFSGATE_TRY(local.perform(StoreConfiguration{text}));
     const std::uint64_t version = version_in(text);
     const auto outdated = [&] {
@@ -114,7 +129,7 @@ Status run_procedure(Environment& environment, const ChangeConfiguration& change
     const std::string lost =
         CFSGATE_TRY(wait_or_interrupt(environment, kQuorumTimeout, lacks_quorum));
     if (!lost.empty()) return fail(Errno::TimedOut, lost);
-    return {};
+    return check_lost_members(changed, were_online, CFSGATE_TRY(local.daemon_status()).online);
 }
 
 Status run_procedure(Environment& environment, const RepairConfiguration& repair) {

@@ -63,8 +63,9 @@ private:
         CommandClock& clock = environment_.clock();
         const auto is_slow = [&] { return obstacle(were_online_, version_); };
         if (wait_until(clock, kAutomaticReloadTimeout, is_slow).empty()) return {};
-        install_in_safe_order(were_online_, ring);
-        [[maybe_unused]] const auto reloaded = local_.perform(ReloadCorosync{});  // checked below
+        MemberNames members = were_online_;
+        members.push_back(self_);
+        install_in_safe_order(members, ring);
         wait_until(clock, kReloadTimeout, [&] { return obstacle(done_, original_version_); });
         const std::string left = obstacle({}, original_version_);
         return left.empty() ? Status() : fail(Errno::TimedOut, left);

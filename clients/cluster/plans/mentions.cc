@@ -60,7 +60,9 @@ bool has_node_name(std::string_view text, const std::string& node,
         const auto is_letter = [&](std::size_t i) {
             return i < text.size() && std::isalnum(static_cast<unsigned char>(text[i])) != 0;
         };
-        return at < text.size() && text.substr(at).starts_with(word) && !is_letter(at - 1) &&
+        // Proxmox VE encodes a line break in a comment as %0A.
+        const bool is_start = !is_letter(at - 1) || (at >= 3 && text[at - 3] == '%');
+        return at < text.size() && text.substr(at).starts_with(word) && is_start &&
                !is_letter(at + word.size());
     };
     for (auto at = text.find(node); at != std::string_view::npos; at = text.find(node, at + 1)) {

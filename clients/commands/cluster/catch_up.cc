@@ -43,7 +43,7 @@ Result<int> run_catch_up(const Arguments& arguments, Environment& environment) {
              "cannot check for missed changes, because no member is reachable over SSH: " +
                  joined(failures, "; "),
              "this is normal if the other nodes are off. If they run, and this node does not get "
-             "quorum: cfsgate cluster join HOST"});
+             "quorum: systemctl restart corosync; if SSH still fails: cfsgate cluster join HOST"});
     }
     const int code = run_plan(arguments, environment, state, plan);
     return is_removed(name, own, survey) ? kIsNoMember : code;
