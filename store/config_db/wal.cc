@@ -80,12 +80,13 @@ Result<bool> WalReader::has_only_leftovers() const {
     // A writer that was killed leaves such frames, and later transactions overwrite only some.
     while (CFSGATE_TRY(marks_of(frame)) == uncommitted) ++frame;
     const std::string marks = CFSGATE_TRY(marks_of(frame));
-    if (marks.size() < uncommitted.size()) {
+    if (marks.empty()) {
+        const auto ends_at = [this](std::uint64_t size) -> Result<bool> {
+            return !CFSGATE_TRY(read_(size - 1, 1)).empty() && CFSGATE_TRY(read_(size, 1)).empty();
+        };
+        if (CFSGATE_TRY(ends_at(offset_of(frame)))) return true;
         // The kill can also come between the header of a frame and its page.
-        const std::uint64_t last = frame == frames() ? frame : frame - 1;
-        const std::uint64_t whole = offset_of(frame) - offset_of(last);
-        const std::size_t bytes = CFSGATE_TRY(read_(offset_of(last), whole + 1)).size();
-        return bytes == whole || (whole > 0 && bytes == kFrameHeaderBytes);
+        return frame > frames() ? ends_at(offset_of(frame - 1) + kFrameHeaderBytes) : false;
     }
     const std::string first = marks.substr(4);
     // A reset increments the first salt and replaces the second.

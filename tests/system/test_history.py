@@ -650,7 +650,7 @@ def test_edits_that_a_corrupt_journal_has_cost_are_a_gap(daemon):
     newer, older = ask(daemon, "history", "file").stdout.splitlines()
     assert "gap in history" in newer and "gap" not in older
     refused = ask(daemon, "undo", "file", check=False)
-    assert refused.returncode == 1 and "cfsgate history file" in refused.stderr
+    assert refused.returncode == 1 and "cfsgate history 'file'" in refused.stderr
     assert ask(daemon, "show", f"file@{older.split()[0]}").stdout == "first"
     gap, = daemon.request("log")["gaps"]
     note = f"note: the journal: records {gap['first']} to {gap['last']} are corrupt"
