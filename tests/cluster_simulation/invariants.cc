@@ -101,7 +101,9 @@ bool has_second_quorum(const World& before, const World& after, const Host& host
     // Forced quorum and two_node allow two sides under any configuration.
     if (host.corosync->expected_votes || old.two_node) return false;
     return std::ranges::any_of(after.hosts, [&](const Host& other) {
+        // The corosync package's sample makes a host that is no member quorate too.
         return other.is_quorate && other.partition != host.partition &&
+               other.entry_in(*host.corosync->config) != nullptr &&
                other.corosync->config->text == old.text && host.corosync->config->text != old.text;
     });
 }

@@ -10,7 +10,7 @@ import cluster
 import nfs_rpc
 from harness.clusters import connect_over_nfs
 from harness.forks import (await_forks, await_group, cfsgate, cluster_status, content,
-                           force_quorum, hand_over, reinstall, restart_daemon, save)
+                           force_quorum, hand_over, reinstall, save)
 
 pytestmark = [pytest.mark.ci, pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster"),
               pytest.mark.seconds(300)]

@@ -103,7 +103,8 @@ Status run_procedure(Environment& environment, const ChangeConfiguration& change
     LocalNode& local = environment.local();
     CommandClock& clock = environment.clock();
     const std::string text = CFSGATE_TRY(newer_than_own_file(local, change.text));
-    const Rollback changed{text, {CFSGATE_TRY(local.tree().read("corosync.conf"))}};
+    const std::string previous = CFSGATE_TRY(local.tree().read("corosync.conf"));
+    const Rollback changed{text, {previous}};
     const std::vector<std::string> were_online = CFSGATE_TRY(local.daemon_status()).online;
     CFSGATE_TRY(local.perform(StoreConfiguration{text}));
     const std::uint64_t version = version_in(text);

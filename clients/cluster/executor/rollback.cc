@@ -269,8 +269,8 @@ Status roll_back_configuration(Environment& environment, const RestoreConfigurat
     Rollback rollback;
     rollback.had_qdevice_vote = restore.had_qdevice_vote;
     // The own file is the newer one after an earlier rollback without quorum.
-    rollback.replaced = {CFSGATE_TRY(local.tree().read("corosync.conf")),
-                         CFSGATE_TRY(local.own_configuration())};
+    rollback.replaced.push_back(CFSGATE_TRY(local.tree().read("corosync.conf")));
+    rollback.replaced.push_back(CFSGATE_TRY(local.own_configuration()));
     std::uint64_t version = 0;
     for (const std::string& text : rollback.replaced) {
         const auto number = config_version_of(text);
