@@ -74,6 +74,7 @@ Status check_environment_files(const Systemd::Unit& unit) {
         if (line.ends_with("(ignore_errors=yes)")) continue;
         const std::string pattern(line.substr(0, line.rfind(" (")));
         glob_t matches{};
+        // NOLINTNEXTLINE(concurrency-mt-unsafe): only GLOB_TILDE uses shared state
         ::glob(pattern.c_str(), GLOB_BRACE, nullptr, &matches);
         const std::string path = matches.gl_pathc > 0 ? matches.gl_pathv[0] : pattern;
         ::globfree(&matches);
