@@ -121,6 +121,16 @@ def test_a_crash_just_after_a_timeout_is_limited_too(proxmox):
     await_next_daemon(n1, previous)
 
 
+def test_a_crash_during_a_hook_that_then_waits_for_the_mount(proxmox):
+    n1 = start(proxmox)
+    previous = n1.unit(UNIT, "MainPID")
+    drop_in(n1, "ExecStartPost=/bin/sh -c 'sleep 3; mkdir /run/once && kill -KILL $MAINPID;"
+                " sleep 1; date >/etc/pve/started'")
+    n1(f"systemctl --no-block restart {UNIT}")
+    await_next_daemon(n1, previous)
+    assert "Watchdog timeout" not in n1(f"journalctl --sync; journalctl -u {UNIT}")
+
+
 def test_hooks_that_run_beside_the_daemon_use_the_mount_and_keep_it(proxmox):
     n1 = start(proxmox)
     drop_in(n1, "ExecStartPre=/bin/sleep 3", "ExecStartPost=/bin/touch /etc/pve/started",

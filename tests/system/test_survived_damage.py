@@ -98,6 +98,6 @@ def test_check_names_a_record_that_is_corrupt_under_the_running_daemon(make_daem
     cfs.write(daemon.path("later"), b"content")
     assert "note:" not in daemon.client("check").stdout
     overwrite(daemon, b"MARKER")
-    assert "restart the daemon" in daemon.client("check").stdout
+    assert "stop and start the daemon" in daemon.client("check").stdout
     daemon.restart()
     assert kinds(daemon) == ["history-gap"]

@@ -26,8 +26,8 @@ Status note_early_end(const store::PastSource& source, const store::Store& store
     report.notes.push_back(
         {"the journal", "records " + std::to_string(end->next.value()) + " to " +
                             std::to_string(synced.value()) +
-                            " cannot be read; restart the daemon, or the store will need a repair "
-                            "after a power failure"});
+                            " cannot be read; stop and start the daemon, or the store will need a "
+                            "repair after a power failure"});
     return {};
 }
 
