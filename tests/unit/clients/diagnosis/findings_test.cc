@@ -56,7 +56,7 @@ std::map<std::string, std::string> patches_by_finding() {
         {"write-failed", R"({"store": {"trouble": "no space"}})"},
         {"disk-low", R"({"store": {"free_bytes": 0, "capacity_bytes": 1000000000}})"},
         {"store-in-memory", R"({"store": {"in_memory": true}})"},
-        {"mass-deletion", R"({"notices": [{"kind": "mass-deletion", "message": "Gone"}]})"},
+        {"mass-deletion", R"({"notices": [{"id": "x", "kind": "mass-deletion", "message": "A"}]})"},
         {"history-gap", R"({"notices": [{"id": "x", "kind": "history-gap"}]})"},
         {"repeated-crashes", R"({"notices": [{"id": "x", "kind": "repeated-crashes"}]})"},
         {"feature-unsupported", R"({"notices": [{"id": "x", "kind": "feature-unsupported"}]})"},
