@@ -175,7 +175,8 @@ def test_a_file_that_was_deleted_before_the_restart_costs_no_save(node, name):
     end_for_restart(node)
     node.start()
     assert node.served() == SAVED
-    assert {notice["kind"] for notice in node.report()["notices"]} <= {"deletion-ignored"}
+    kinds = {notice["kind"] for notice in node.report()["notices"]}
+    assert kinds - {"deletion-ignored"} == ({"history-gap"} if "journal" in name else set())
     node.stop()
 
 
