@@ -48,8 +48,7 @@ OURS = {
                        "store/change/", "store/files/", "store/recovery/",
                        "store/pve/guest_progress.h"],
     "store/changeset/": ["store/base/", "store/model/", "store/pve/", "store/tree/read_view.h",
-                         "store/history/past_state.h", "store/history/saves/edits.h",
-                         "store/history/saves/gap.h"],
+                         "store/history/past_state.h", "store/history/saves/edits.h"],
     # The roof and what carries it: the interface, and the store in service.
     "store/": ["store/"],
     "store/live/": ["store/"],

@@ -14,8 +14,8 @@
 #include "store/config_db/known_config_db.h"
 #include "store/files/disk_space.h"
 #include "store/files/file_io.h"
-#include "store/history/saves/gap.h"
 #include "store/live/create.h"
+#include "store/model/gap.h"
 
 namespace cfsgate::gateway::shadow {
 namespace {

@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "store/base/shell_operand.h"
-#include "store/history/saves/gap.h"
 #include "store/model/corosync_conf.h"
+#include "store/model/gap.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
 #include "store/pve/guest_progress.h"

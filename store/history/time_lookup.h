@@ -20,7 +20,7 @@ public:
     /// `start` is the oldest state, and `start_matches` whether it can have existed at `time`.
     TimeLookup(std::uint32_t time, std::uint32_t now, Sequence start, bool start_matches);
 
-    /// A Bridge is the net result of a gap (saves/gap.h).
+    /// A Bridge is the net result of a gap (store/model/gap.h).
     enum class Record : std::uint8_t { Change, Runtime, Transfer, Bridge };
     void add(Sequence sequence, std::uint32_t time, Record record);
     /// Records from `first` on are missing, up to the next one that is added.

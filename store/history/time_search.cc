@@ -9,10 +9,10 @@
 #include "store/files/file_io.h"
 #include "store/files/snapshot.h"
 #include "store/history/history.h"
-#include "store/history/saves/gap.h"
 #include "store/history/saves/save_cursor.h"
 #include "store/history/segment_summary.h"
 #include "store/history/time_lookup.h"
+#include "store/model/gap.h"
 #include "store/model/path_rules.h"
 
 namespace cfsgate::store {

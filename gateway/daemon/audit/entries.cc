@@ -11,7 +11,7 @@
 #include "gateway/api/responses_edits.h"
 #include "store/base/numbers.h"
 #include "store/base/quoting.h"
-#include "store/history/saves/gap.h"
+#include "store/model/gap.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {

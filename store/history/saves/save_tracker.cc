@@ -10,7 +10,7 @@
 #include "store/files/file_io.h"
 #include "store/files/journal_reader.h"
 #include "store/history/past_tree.h"
-#include "store/history/saves/gap.h"
+#include "store/model/gap.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
 
