@@ -249,7 +249,32 @@ void note_journal_gaps(const std::string& directory, CheckReport& report) {
     }
 }
 
+/// The number that follows the last readable record; nothing if the newest segment has no such end.
+Result<std::optional<Sequence>> find_journal_end(const PastSource& source) {
+    const auto journal = CFSGATE_TRY(JournalReader::open(source.directory, source.ids.store));
+    if (journal.segments().empty()) return fail(Errno::NotFound, "it has no readable segment");
+    const JournalSegment& newest = journal.segments().back();
+    const auto end = CFSGATE_TRY(journal.read_forward(
+        newest, newest.first, [](Sequence, std::string_view) -> Result<bool> { return true; }));
+    return end ? std::optional(end->next) : std::nullopt;
+}
+
 }  // namespace
+
+void note_early_journal_end(const PastSource& source, Sequence synced, CheckReport& report) {
+    const auto end = find_journal_end(source);
+    if (!end) {
+        report.notes.push_back({"the journal", "cannot read it: " + end.error().detail});
+        return;
+    }
+    const Sequence next = end->value_or(Sequence(UINT64_MAX));
+    if (next > synced) return;
+    report.notes.push_back(
+        {"the journal", "records " + std::to_string(next.value()) + " to " +
+                            std::to_string(synced.value()) +
+                            " cannot be read; stop and start the daemon, or the store will need a "
+                            "repair after a power failure"});
+}
 
 Result<std::vector<Finding>> find_pmxcfs_obstacles(const ReadView& view) {
     std::vector<Finding> found;

@@ -38,6 +38,10 @@ Result<std::vector<Finding>> find_pmxcfs_obstacles(const ReadView& view);
 /// under a HistoryPin.
 Status check_saves(const PastSource& source, CheckReport& report);
 
+/// Notes the records up to `synced` that a running daemon has written and that cannot be read. On
+/// disk, a corrupt record in the newest segment can look like the end of the journal.
+void note_early_journal_end(const PastSource& source, Sequence synced, CheckReport& report);
+
 /// Whether this program knows the formats of the store there. Safe while a daemon uses it; reads the state file and one
 /// header. Errors: NotFound where there is no store; Corrupt.
 Status check_formats(const std::string& directory);

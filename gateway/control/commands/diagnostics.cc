@@ -4,34 +4,11 @@
 #include "gateway/control/metrics_text.h"
 #include "gateway/nfs/service.h"
 #include "gateway/queries/queries.h"
-#include "store/files/journal_reader.h"
 #include "store/history/history.h"
 #include "store/rescue/checker.h"
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
-namespace {
-
-/// On disk, a corrupt record in the newest segment can look like the end of the journal.
-Status note_early_end(const store::PastSource& source, const store::Store& store,
-                      store::CheckReport& report) {
-    const Sequence synced = store.journal_status().synced;
-    const auto journal =
-        CFSGATE_TRY(store::JournalReader::open(source.directory, source.ids.store));
-    if (journal.segments().empty()) return fail(Errno::NotFound, "it has no readable segment");
-    const store::JournalSegment& newest = journal.segments().back();
-    const auto end = CFSGATE_TRY(journal.read_forward(
-        newest, newest.first, [](Sequence, std::string_view) -> Result<bool> { return true; }));
-    if (!end || end->next > synced) return {};
-    report.notes.push_back(
-        {"the journal", "records " + std::to_string(end->next.value()) + " to " +
-                            std::to_string(synced.value()) +
-                            " cannot be read; stop and start the daemon, or the store will need a "
-                            "repair after a power failure"});
-    return {};
-}
-
-}  // namespace
 
 Result<responses::Checked> respond(ControlContext& context, const requests::Check&,
                                    const std::stop_token&) {
@@ -40,9 +17,8 @@ Result<responses::Checked> respond(ControlContext& context, const requests::Chec
         const MutexLock lock(context.past_mutex);
         const auto history = CFSGATE_TRY(store::History::open(context.state_directory));
         CFSGATE_TRY(store::check_saves(history.source(), report));
-        const Status ended = note_early_end(history.source(), context.store, report);
-        if (!ended)
-            report.notes.push_back({"the journal", "cannot read it: " + ended.error().detail});
+        store::note_early_journal_end(history.source(), context.store.journal_status().synced,
+                                      report);
     }
     return queries::describe_check(report, "tree");
 }
