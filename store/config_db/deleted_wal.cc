@@ -128,6 +128,19 @@ DeletedWal find_deleted_wal(const std::string& database, int fd) {
     return found;
 }
 
+bool has_running_writer(const std::string& database) {
+    const std::string name = std::filesystem::path(database).filename();
+    return std::ranges::any_of(names_in_proc("/proc"), [&](const std::string& pid) {
+        if (!parse_number<pid_t>(pid)) return false;
+        const std::string links = "/proc/" + pid + "/fd/";
+        const DatabaseDescriptors open = database_descriptors(links, name);
+        const auto is_this = [&](const std::string& number) {
+            return is_one_inode(links + number, database);
+        };
+        return !open.wal.empty() && std::ranges::any_of(open.databases, is_this);
+    });
+}
+
 bool is_replaced_under_daemon(const std::string& database) {
     std::error_code error;
     std::filesystem::path file = std::filesystem::weakly_canonical(database, error);

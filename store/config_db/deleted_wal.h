@@ -20,6 +20,10 @@ struct DeletedWal {
 /// Searches the processes that /proc shows. `database` is the path of the open file `fd`.
 DeletedWal find_deleted_wal(const std::string& database, int fd);
 
+/// Whether a process has this database open, and its WAL for writing. Searches the processes that
+/// /proc shows.
+bool has_running_writer(const std::string& database);
+
 /// Whether a daemon that opened the path `database` uses another file than the one that is there now,
 /// for example because an archive was unpacked over it. Searches the processes that /proc shows.
 bool is_replaced_under_daemon(const std::string& database);

@@ -225,9 +225,11 @@ Result<std::optional<std::string>> check_copied_wal(const std::string& file) {
     }
     const auto intact = CFSGATE_TRY(WalReader::find_damage(read));
     if (!intact) return Note();
-    // The file may be the original, with a transaction in progress. Damage stays where it is.
-    std::this_thread::sleep_for(kCommitPatience);
-    if (CFSGATE_TRY(WalReader::find_damage(read)) != intact) return Note();
+    if (has_running_writer(without_links(file))) {
+        // A transaction in progress looks like damage, but damage stays where it is.
+        std::this_thread::sleep_for(kCommitPatience);
+        if (CFSGATE_TRY(WalReader::find_damage(read)) != intact) return Note();
+    }
     return fail(Errno::Invalid,
                 wal + " is corrupt or incomplete, so the database may lack many changes; copy " +
                     "both files again, or to use the state before the damage, truncate a copy " +

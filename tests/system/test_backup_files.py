@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Host files in a backup, and a backup as the source of show, diff, checkout and restore."""
 import bz2
+import concurrent.futures
 import contextlib
 import gzip
 import hashlib
+import itertools
 import json
 import lzma
 import os
@@ -280,6 +282,20 @@ def test_a_damaged_wal_is_refused_until_it_is_truncated(reused_wal, tmp_path, da
     os.truncate(reused_wal, intact)
     shown = cfs.cfsgate("show", "--from", link, "f", check=True).stdout
     assert shown == {0: "j", frame_at(1): "1", frame_at(2): "2"}[intact]
+
+
+def test_a_damaged_wal_is_refused_while_a_copy_overwrites_it(reused_wal):
+    late, early = (flipped(frame_at(number) + 2000)(reused_wal.read_bytes()) for number in (2, 1))
+    reused_wal.write_bytes(late)
+    database = reused_wal.with_name("config.db")
+    with concurrent.futures.ThreadPoolExecutor() as pool, open(reused_wal, "r+b") as copy:
+        for _ in range(8):
+            shown = pool.submit(run, "show", "--from", database, "f", code=1)
+            for content in itertools.cycle((early, late)):
+                os.pwrite(copy.fileno(), content, 0)
+                if concurrent.futures.wait([shown], timeout=0.01).done:
+                    break
+            assert "corrupt or incomplete" in shown.result()
 
 
 def test_a_file_that_is_no_backup_is_identified(tmp_path):
