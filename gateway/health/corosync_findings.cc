@@ -92,6 +92,19 @@ void check_qdevice(const responses::Cluster& cluster, const std::string& host, R
                    " and is reachable; see `cfsgate cluster qdevice-status`");
 }
 
+/// The file may be part of a change that was cut off, and count on the votes of the offline members.
+std::string reload_remedy(const responses::Cluster& cluster) {
+    std::vector<std::string> offline;
+    for (const responses::Node& node : cluster.nodes) {
+        if (!node.online) offline.push_back(node.name);
+    }
+    if (offline.empty())
+        return "Reload it with `corosync-cfgtool -R`; if that does not help, run `cfsgate doctor`";
+    return "Start " + joined(offline) +
+           " or repair the network first, because a reload can change the votes. To see whether "
+           "a reload keeps quorum: `cfsgate doctor --fix --dry-run`";
+}
+
 void check_reload(const responses::Cluster& cluster, const responses::CorosyncConf* conf,
                   Report& report) {
     // Without a connection, the daemon knows only what corosync used to run.
@@ -124,7 +137,7 @@ void check_reload(const responses::Cluster& cluster, const responses::CorosyncCo
     report.add(problem("reload-missing", "reload"),
                "corosync runs " + running + ", but corosync.conf has version " +
                    std::to_string(conf->config_version),
-               "Reload it with `corosync-cfgtool -R`; if that does not help, run `cfsgate doctor`");
+               reload_remedy(cluster));
 }
 
 std::string remedy_for_differing_copies(const ConfMismatch& mismatch, const std::string& restart,

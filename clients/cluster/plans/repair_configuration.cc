@@ -10,6 +10,7 @@
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/formats/reload_rules.h"
 #include "clients/cluster/model/qdevice_rules.h"
+#include "clients/cluster/model/quorum.h"
 #include "clients/cluster/plans/steps.h"
 #include "store/base/default_paths.h"
 
@@ -20,6 +21,15 @@ namespace {
 constexpr const char* kReloadOrRestart =
     "run 'corosync-cfgtool -R'; if that node rejects the reload, stop its HA services and run "
     "'systemctl restart corosync' there";
+
+/// The text may be part of a change that was cut off, and count on the votes of the offline members.
+std::string reload_remedy(const ClusterState& state) {
+    const VoteCount votes = count_votes(state);
+    if (votes.is_quorate || votes.missing.empty()) return kReloadOrRestart;
+    return "do not reload corosync, which would leave " + std::to_string(votes.present) + " of " +
+           std::to_string(votes.expected) + " votes and no quorum; start " + joined(votes.missing) +
+           " or repair the network, and repeat this command";
+}
 
 /// The other members' own files are not inspected, only the versions that they run.
 std::string repaired_text(bool includes_all) {
@@ -159,7 +169,7 @@ void return_to_running_version(const ClusterState& state,
         plan.problems.push_back(
             {"",
              "corosync has not loaded corosync.conf, and runs version " + std::to_string(running),
-             faults.empty() ? kReloadOrRestart
+             faults.empty() ? reload_remedy(state)
                             : "correct /etc/pve/corosync.conf, and raise its config_version"});
         return;
     }
@@ -182,7 +192,7 @@ std::string remaining_fault(const ClusterState& state, const std::vector<SavedCo
                     ? "; see 'cfsgate doctor' for the remedy"
                     : ". As " + state.why_not_applied + ", run 'cfsgate doctor --fix' there");
     }
-    return state.config_applied ? "" : state.why_not_applied + "; " + kReloadOrRestart;
+    return state.config_applied ? "" : state.why_not_applied + "; " + reload_remedy(state);
 }
 
 /// Names the members whose version this node's daemon cannot confirm.
@@ -211,7 +221,7 @@ void report_surveyed_members(const ClusterState& state, const Survey& survey, bo
         plan.shortfall = "corosync on " + member.name + " runs config version " +
                          std::to_string(running) + ", and this node runs " +
                          std::to_string(version) + "; " +
-                         (is_online ? kReloadOrRestart : "run 'cfsgate doctor' there");
+                         (is_online ? reload_remedy(state) : "run 'cfsgate doctor' there");
     }
 }
 

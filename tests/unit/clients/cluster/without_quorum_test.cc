@@ -304,6 +304,24 @@ TEST(PlanMend, NamesEachMemberThatItCannotCheck) {
     EXPECT_NE(plan_repair(host, saved, {surveyed("node2", {.running_version = 1})}).shortfall, "");
 }
 
+TEST(PlanMend, AdvisesNoReloadThatCostsQuorum) {
+    ClusterState host = forced_alone();
+    set_online(host, {"node1", "node2"});
+    const std::string running = *host.configuration;
+    facts_of(host).config_version = config_version_of(running).value();
+    const auto remedy_after_giving_votes_to = [&](const std::string& name) {
+        const std::string text =
+            with_config_version(with_votes(running, name, 3).value(), 9).value();
+        host.local.file = host.configuration = text;
+        const Plan plan = plan_repair(host, {{"file", text, {}}, {"past", running, {}}}, {});
+        return plan.problems.at(0).remedy;
+    };
+    EXPECT_EQ(remedy_after_giving_votes_to("node1").find("run 'corosync-cfgtool -R'"), 0U);
+    EXPECT_EQ(remedy_after_giving_votes_to("node3"),
+              "do not reload corosync, which would leave 2 of 5 votes and no quorum; start node3 "
+              "or repair the network, and repeat this command");
+}
+
 TEST(PlanMend, TakesAMembersTextWithItsVersionAndStoresIt) {
     const ClusterState host = alone_of_two();
     const std::string failed = with_config_version(*host.configuration, 3).value();

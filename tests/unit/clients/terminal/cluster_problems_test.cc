@@ -68,6 +68,14 @@ TEST_F(ClusterProblemsTest, WaitsForAChangeToSettleUnlessItWasRejected) {
     EXPECT_TRUE(reports("corosync rejected the last reload"));
 }
 
+TEST_F(ClusterProblemsTest, AdvisesAReloadOnlyIfAllMembersAreOnline) {
+    conf.config_version = 5;
+    EXPECT_TRUE(reports("corosync-cfgtool -R"));
+    cluster.nodes[1].online = false;
+    EXPECT_FALSE(reports("corosync-cfgtool -R"));
+    EXPECT_TRUE(reports("Start n2 or repair the network first"));
+}
+
 TEST_F(ClusterProblemsTest, ReportsADiscardedVersionUntilCorosyncHasReloaded) {
     conf.config_version = 3;
     EXPECT_TRUE(reports("corosync runs config version 4, but corosync.conf has version 3"));
