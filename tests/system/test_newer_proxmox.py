@@ -108,6 +108,7 @@ def test_doctor_and_the_trigger_compare_both_lists(host):
     assert "not checked RRD schemas" in trigger()
 
 
+@pytest.mark.pmxcfs
 @pytest.mark.needs(lambda: None if (INSTALLED / "Service/pvestatd.pm").exists()
                    else "pve-manager in CFSGATE_PEER_ROOT")
 def test_the_supported_release_needs_nothing_more(host):
