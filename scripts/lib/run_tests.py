@@ -12,6 +12,7 @@ import pathlib
 import re
 import signal
 import sys
+import textwrap
 from collections.abc import Sequence
 
 import changed_tests
@@ -29,6 +30,10 @@ CRASH = re.compile(
     r"|the daemon died|SIGSEGV|SIGABRT|SIGBUS", re.IGNORECASE)
 # tests/system/conftest.py prints one such line for each cause.
 CAUSE = re.compile(r"^cause of failure: (\w+)$", re.MULTILINE)
+# The lines in which GoogleTest, pytest and the sanitizers name what has failed.
+FAILURE = re.compile(r"^(?:\S+: Failure\n.*\n.*|\[  FAILED  \] .* ms\)|(?:FAILED|ERROR|SUMMARY:) .*)$",
+                     re.MULTILINE)
+FAILURES_SHOWN_MAX = 6
 
 
 def is_build(name: str) -> bool:
@@ -62,6 +67,7 @@ class Run:
         self.counts: dict[str, Counts] = {}
         self.timed_out: set[str] = set()
         self.logs: dict[str, list[str]] = collections.defaultdict(list)
+        self.failures: dict[str, list[str]] = {}
 
     def select(self, since: str | None) -> set[str]:
         names = {name for name, entry in self.entries.items()
@@ -102,6 +108,7 @@ class Run:
             log.parent.mkdir(parents=True, exist_ok=True)
             log.write_text(ended.output, encoding="utf-8")
             self.logs[name].append(str(log))
+            self.failures[name] = FAILURE.findall(ended.output)[:FAILURES_SHOWN_MAX]
         if name in self.timed_out:
             counts = after_retry(self.counts[name], counts)
         if outcome == Outcome.TIMED_OUT:
@@ -132,6 +139,8 @@ class Run:
         for name, logs in self.logs.items():
             verdict = "failed" if self.counts[name].failed else "retried"
             print(f"{verdict}: {name}: {', '.join(logs)}")
+            for failure in self.failures.get(name, []):
+                print(textwrap.indent(failure, "    "))
         if reason := os.environ.get("CFSGATE_CANNOT_MOUNT"):
             omitted = sum(one.not_run for one in self.counts.values() if not one.failed)
             print(f"not run: {omitted} tests that need a mount or a namespace: {reason}")

@@ -85,7 +85,7 @@ def test_a_separate_test_runs_once_and_has_its_own_result(project):
     assert (code, rows["default"]) == (1, (2, 1, 0, 0, 0))
     assert project.started() == {"system.sample", "system.sample.slow_good",
                                  "system.sample.slow_not_good"}
-    assert "failed: system.sample.slow_not_good" in project.output
+    assert "    FAILED " in project.output.partition("failed: system.sample.slow_not_good")[2]
 
 
 def test_other_tiers_are_counted_as_not_run(project):
