@@ -80,9 +80,10 @@ endif()
 # What scripts/test builds before it starts CTest: for the default tier, and also for any other.
 add_custom_target(default_tools DEPENDS programs
   clock_shim fault_shim ghost_shim sent_shim stall_shim step_shim throw_shim
-  ipc_intruder ipc_load power_disk simulate winner_probe)
+  ipc_intruder ipc_load power_disk)
 add_custom_target(further_tools DEPENDS
-  aged_store empty_fuse fs_load group_probe history_year random_acts ring_load simulate_cluster)
+  aged_store empty_fuse fs_load group_probe history_year random_acts ring_load simulate
+  simulate_cluster winner_probe)
 if(CFSGATE_SANITIZE STREQUAL "thread")
   add_custom_target(sanitized_tests DEPENDS cfsgated unit_replication unit_gateway power_disk ghost_shim)
 elseif(CFSGATE_SANITIZE)

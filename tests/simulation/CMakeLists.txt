@@ -40,6 +40,7 @@ cfsgate_simulation(mixed --histories 50 --mixed)
 # With --ack delivery some twenty are lost in these histories.
 cfsgate_simulation(rotation --histories 300 --ack rotation --lost-max 2)
 cfsgate_simulation(sabotage --histories 300 --from 501 --all-sabotages)
-cfsgate_tier(ci simulation.majority simulation.slow_disks simulation.delivery simulation.upgrade
-  simulation.stories simulation.mixed)
+cfsgate_tier(ci simulation.majority simulation.majorities simulation.slow_disks simulation.strangers
+  simulation.auto simulation.delivery simulation.upgrade simulation.stories simulation.late_receiver
+  simulation.short simulation.mixed)
 cfsgate_tier(long simulation.rotation simulation.sabotage)

@@ -10,6 +10,8 @@ import pytest
 import cfs
 from harness import releases
 
+pytestmark = pytest.mark.ci
+
 
 def tar(*arguments):
     return cfs.run("tar", *arguments, check=True)

@@ -11,6 +11,8 @@ import pytest
 
 import cfs
 
+pytestmark = pytest.mark.ci
+
 
 @pytest.fixture
 def node(make_daemon):

@@ -12,6 +12,8 @@ import cfs
 import disks
 from harness import findings
 
+pytestmark = pytest.mark.ci
+
 REPOSITORY = os.path.dirname(os.path.dirname(cfs.HERE))
 DOCUMENT = cfs.read(f"{REPOSITORY}/docs/backup.md").decode()
 

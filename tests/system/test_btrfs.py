@@ -12,7 +12,7 @@ import disks
 from cfs import MIB
 from harness import btrfs
 
-pytestmark = pytest.mark.needs(btrfs.why_not)
+pytestmark = [pytest.mark.ci, pytest.mark.needs(btrfs.why_not)]
 
 
 class Node:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The default tier's file system, lock and permission tests on a node that has only the NFS mount.
+"""The file system, lock and permission tests of FUSE, on a node that has only the NFS mount.
 
 Also replays the recorded operations there, and compares their history with that on a FUSE node.
 """

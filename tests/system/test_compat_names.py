@@ -8,7 +8,7 @@ import pytest
 import cluster
 from harness import interface_names, releases
 
-pytestmark = pytest.mark.needs(cluster.why_not)
+pytestmark = [pytest.mark.ci, pytest.mark.needs(cluster.why_not)]
 
 
 @pytest.fixture(name="node", scope="module")

@@ -11,7 +11,7 @@ import cluster
 from harness import forks, released_samples, releases
 from harness.shadows import Shadow
 
-pytestmark = pytest.mark.lane("cluster")
+pytestmark = [pytest.mark.ci, pytest.mark.lane("cluster")]
 
 
 @pytest.fixture(name="unpack", params=releases.in_tiers(["e0897f6", *releases.SINCE_0_2]))
@@ -69,7 +69,6 @@ def test_shadow_store(unpack, tmp_path):
         shadow.remove()
 
 
-@pytest.mark.ci
 @pytest.mark.needs(cluster.why_not)
 def test_lineage_and_fork(unpack):
     with cluster.Cluster(3, agents=False) as ring:

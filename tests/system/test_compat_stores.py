@@ -9,6 +9,8 @@ import pytest
 import cfs
 from harness import released_store, releases
 
+pytestmark = pytest.mark.ci
+
 BACKUPS = [(release, name) for release in releases.NAMES
            for name in ("tree.backup", "exported.db", "encrypted.backup")
            if (release, name) != ("455f11f", "encrypted.backup")]  # it had no encryption

@@ -14,7 +14,7 @@ from harness import findings, released_build
 from harness.forks import cfsgate
 from harness.kept_config_db import KeptDaemon, contents, sqlite3
 
-pytestmark = pytest.mark.lane("cluster")  # mostly waits for the next update
+pytestmark = [pytest.mark.ci, pytest.mark.lane("cluster")]  # mostly waits for the next update
 
 
 @pytest.fixture
@@ -262,7 +262,6 @@ def test_the_released_binary_recognizes_the_copy(node, how):
     node.client("status")
 
 
-@pytest.mark.ci
 @pytest.mark.needs(cluster.why_not)
 def test_an_edit_on_a_member_reaches_the_other_node():
     with cluster.Cluster(2, agents=False) as ring:

@@ -19,6 +19,8 @@ import nfs_rpc
 from cluster import cluster_lab
 from harness import findings
 
+pytestmark = pytest.mark.ci
+
 NAME_BYTES = 16
 # The thread on which the daemon starts and ends waits in between.
 NEVER = {"cfsgated"}
@@ -136,7 +138,6 @@ def test_no_exception_in_any_thread_takes_the_tree_away(make_daemon, tmp_path):
     daemon.check()
 
 
-@pytest.mark.ci
 @pytest.mark.needs(cluster.why_not)
 @pytest.mark.seconds(400)
 @pytest.mark.parametrize("threads, rates", [

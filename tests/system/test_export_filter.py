@@ -13,6 +13,8 @@ import cfs
 from harness import planted, recordings, released_build, releases
 from harness.git_exports import HIDDEN, LEFT_OUT, SHOW_ALL, Export, without_hashes
 
+pytestmark = pytest.mark.ci
+
 KEY_BODY = b"MIIEvQIBADANBgkqhkiG9w0BAQEFAASC"
 
 

@@ -16,7 +16,7 @@ import disks
 from cfs import MIB
 from harness import findings
 
-pytestmark = pytest.mark.lane("alone")
+pytestmark = [pytest.mark.ci, pytest.mark.lane("alone")]
 
 SECONDS = 5  # an answer, whatever it says
 RETURN_SECONDS = 30  # after the cause is gone

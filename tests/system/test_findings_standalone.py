@@ -15,6 +15,8 @@ import disks
 from harness import findings
 from harness.clock import DAY, PastClock
 
+pytestmark = pytest.mark.ci
+
 
 def test_a_nearly_full_tree(make_daemon):
     daemon = make_daemon(arguments=["--entries-max", "10"]).start()

@@ -2,7 +2,11 @@
 """The control socket reads a file while it is saved by rename."""
 import concurrent.futures
 
+import pytest
+
 import cfs
+
+pytestmark = pytest.mark.ci
 
 
 def test_get_returns_a_file_that_keeps_being_replaced(daemon):

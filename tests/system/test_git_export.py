@@ -21,6 +21,8 @@ from harness.shadows import Shadow
 from harness.sqlite_writer import SqliteWriter
 
 from harness.clusters import start_cluster
+
+pytestmark = pytest.mark.ci
 SECRET = b"Tr0ub4dor&3-is-the-secret"
 GUEST = "nodes/n1/qemu-server/100.conf"
 FORMAT_1 = pathlib.Path(cfs.HERE).parent / "data/formats/git-export-1"
@@ -265,7 +267,6 @@ def test_lost_history_is_a_gap(daemon, export):
     assert export.files("main~")["a"] == b"kept" and export.files()["b"] == b"later"
 
 
-@pytest.mark.ci
 @pytest.mark.needs(cluster.why_not)
 def test_a_state_transfer_is_one_commit_and_a_gap():
     with cluster.Cluster(3, agents=False) as ring:

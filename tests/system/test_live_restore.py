@@ -8,6 +8,8 @@ import pytest
 import cfs
 from harness.kept_config_db import KeptDaemon
 
+pytestmark = pytest.mark.ci
+
 
 def unpack(backup, state):
     cfs.run("sh", "-ec", 'tar -C "$0" -cf - . | tar -C "$1" -xf -', backup, state, check=True)

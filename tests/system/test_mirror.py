@@ -16,7 +16,7 @@ from harness import recordings, replay
 from harness.clusters import await_writable, start_cluster
 from harness.mirrors import IN_DELETE, IN_MOVED_TO, Inotify, Mirror, files_in
 
-pytestmark = pytest.mark.lane("cluster")  # mostly waits for files to settle
+pytestmark = [pytest.mark.ci, pytest.mark.lane("cluster")]  # mostly waits for files to settle
 
 
 @pytest.fixture
@@ -312,7 +312,6 @@ def test_it_converges_after_random_changes_and_kills(daemon, mirror, seed):
     await_health(daemon)
 
 
-@pytest.mark.ci
 @pytest.mark.needs(cluster.why_not)
 def test_it_follows_a_state_transfer():
     with cluster.Cluster(3, agents=False) as ring:

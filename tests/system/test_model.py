@@ -8,6 +8,8 @@ import pytest
 
 import cfs
 
+pytestmark = pytest.mark.ci
+
 TESTS = pathlib.Path(__file__).resolve().parent.parent
 
 

@@ -21,7 +21,7 @@ import cfs
 import nfs_rpc
 from nfs_rpc import OK, Connection, RpcError, as_root, auth_sys, opaque, u32
 
-pytestmark = pytest.mark.lane("alone")
+pytestmark = [pytest.mark.ci, pytest.mark.lane("alone")]
 
 NOBODY = (cfs.NOBODY.pw_uid, cfs.NOBODY.pw_gid, [])
 NOBODY_CREDENTIAL = auth_sys(*NOBODY)

@@ -20,7 +20,7 @@ import disks
 import promises
 from cfs import MIB
 
-pytestmark = pytest.mark.lane("alone")
+pytestmark = [pytest.mark.ci, pytest.mark.lane("alone")]
 
 CUTS = 25 if cfs.LONG else 4
 VANISHINGS = 12 if cfs.LONG else 3

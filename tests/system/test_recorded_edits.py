@@ -17,7 +17,7 @@ from harness.shadows import Shadow, beside_pmxcfs
 from harness.sqlite_writer import SqliteWriter
 from ipc_client import Client
 
-pytestmark = pytest.mark.seconds(400)
+pytestmark = [pytest.mark.ci, pytest.mark.seconds(400)]
 
 GUEST = "nodes/n1/qemu-server/100.conf"
 GET_FS_VERSION = 1
@@ -49,7 +49,6 @@ def test_on_the_writing_node():
             daemon.mount, lambda *words: daemon.client(*words, check=False)))
 
 
-@pytest.mark.ci
 @pytest.mark.needs(cluster.why_not)
 def test_on_another_node():
     with cluster.Cluster(2, agents=False) as ring:

@@ -11,6 +11,8 @@ from harness import recordings, replay
 from harness.recorded_operations import OPERATIONS
 from harness.sqlite_writer import SqliteWriter
 
+pytestmark = pytest.mark.ci
+
 
 @pytest.mark.seconds(300)
 def test_every_recording_has_the_results_that_it_had_on_pmxcfs(make_daemon):

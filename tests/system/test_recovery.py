@@ -11,6 +11,8 @@ import pytest
 
 import cfs
 
+pytestmark = pytest.mark.ci
+
 DOCUMENTS = os.path.join(os.path.dirname(os.path.dirname(cfs.HERE)), "docs")
 PAGE = os.path.join(DOCUMENTS, "backup.md")
 

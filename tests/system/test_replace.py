@@ -10,7 +10,7 @@ import cfs
 import guest_tests
 from cfs import MIB
 
-pytestmark = pytest.mark.sanitizers("asan")
+pytestmark = [pytest.mark.ci, pytest.mark.sanitizers("asan")]
 
 
 def replacer(path, stop_file):

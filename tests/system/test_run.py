@@ -12,6 +12,8 @@ import cfs
 from harness import prerequisites
 from harness.containers import RESTRICTED
 
+pytestmark = pytest.mark.ci
+
 SCRIPT = os.path.join(os.path.dirname(os.path.dirname(cfs.HERE)), "scripts", "run")
 
 

@@ -40,7 +40,7 @@ def test_each_script_finds_its_targets(tmp_path):
     first_commands = None
     for (script, *options), expected in (
             (run, PROGRAMS),
-            (["test"], [*PROGRAMS, "tests/simulation/simulate"]),
+            (["test"], [*PROGRAMS, "tests/system/power_disk"]),
             (["bench"], [*PROGRAMS, "tests/bench/fs_load"]),
             (["package"], PROGRAMS),
             (["simulate"], ["tests/simulation/simulate"]),

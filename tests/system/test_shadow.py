@@ -20,6 +20,8 @@ from harness import findings, recordings
 from harness.shadows import STORE, Shadow
 from harness.sqlite_writer import DIRECTORY, FILE, NODE_ID, Row, SqliteWriter, read_rows
 
+pytestmark = pytest.mark.ci
+
 FRAME_BYTES = 24 + 4096
 
 

@@ -14,7 +14,7 @@ import cluster
 from harness import prerequisites, shadow_commands
 from harness.sqlite_writer import SqliteWriter
 
-pytestmark = [pytest.mark.needs(cluster.why_not, prerequisites.program("strace"))]
+pytestmark = [pytest.mark.ci, pytest.mark.needs(cluster.why_not, prerequisites.program("strace"))]
 
 
 @contextlib.contextmanager

@@ -6,6 +6,8 @@ import pytest
 
 import cfs
 
+pytestmark = pytest.mark.ci
+
 SECONDS = 7200  # other tests have priority
 
 

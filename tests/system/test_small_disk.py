@@ -13,6 +13,8 @@ import cfs
 import disks
 from cfs import MIB
 
+pytestmark = pytest.mark.ci
+
 
 @contextlib.contextmanager
 def daemon_on_disk(make_daemon, mebibytes, files):

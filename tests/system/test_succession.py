@@ -16,6 +16,8 @@ import pytest
 
 import cfs
 
+pytestmark = pytest.mark.ci
+
 
 @pytest.fixture(autouse=True)
 def patience(monkeypatch):

@@ -15,6 +15,8 @@ import pytest
 
 import cfs
 
+pytestmark = pytest.mark.ci
+
 
 @pytest.fixture(scope="module")
 def lenient_daemon():

@@ -18,6 +18,8 @@ import cfs
 from harness import recordings, replay, undo_oracle
 from ipc_client import Client
 
+pytestmark = pytest.mark.ci
+
 GUEST = "nodes/pve1/qemu-server/100.conf"
 RECORDED_GUEST = "nodes/n1/qemu-server/100.conf"
 

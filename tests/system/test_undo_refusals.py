@@ -10,7 +10,7 @@ import pytest
 import cfs
 from ipc_client import Client
 
-pytestmark = pytest.mark.sanitizers("asan")
+pytestmark = [pytest.mark.ci, pytest.mark.sanitizers("asan")]
 
 VM = "nodes/pve1/qemu-server/100.conf"
 CONTAINER = "nodes/pve1/lxc/200.conf"

@@ -13,7 +13,7 @@ import pytest
 
 import cfs
 
-pytestmark = pytest.mark.lane("alone")
+pytestmark = [pytest.mark.ci, pytest.mark.lane("alone")]
 
 STAT_SECONDS = 0.5
 

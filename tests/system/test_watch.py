@@ -16,6 +16,8 @@ import cfs
 import cluster
 from harness import logins
 
+pytestmark = pytest.mark.ci
+
 # Asks a node's daemon for the cursor behind all that has happened.
 PRESENT = r"""
 import json, socket
@@ -257,7 +259,6 @@ def test_use_call_a_webhook(daemon):
     assert not any(SECRET in body or b'"data"' in body for body in bodies)
 
 
-@pytest.mark.ci
 @pytest.mark.needs(cluster.why_not)
 def test_a_state_sync_is_one_replacement_and_its_differences():
     """A node without the others changes nothing, so it is away, and comes back to a tree that has gone on."""
