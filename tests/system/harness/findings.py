@@ -35,6 +35,12 @@ def _matching(listed, name, about):
     return [one for one in listed if one["id"] == name and about in (None, one["node"])]
 
 
+def reported_damage(place):
+    """The notices for which power cuts, restarts and the supported Proxmox VE are no cause."""
+    kinds = {notice["kind"] for notice in place.status().get("notices", [])}
+    return kinds & {"history-gap", "repeated-crashes", "feature-unsupported"}
+
+
 def current(place, name, about=None):
     """The findings with this ID in `status`; None while the daemon does not answer."""
     status = place.status_if_up()

@@ -7,6 +7,7 @@ import re
 import subprocess
 
 from cluster import cluster_lab
+from harness import findings
 from harness.pve_cluster import PveCluster, in_parallel
 
 SETTLE_SECONDS = 45
@@ -55,6 +56,8 @@ def status_problems(pve, node):
             status["quorate"], {one["name"] for one in status["nodes"] if one["online"]})
         if not reports_doubled_guests(pve, node):
             yield f"cfsgate status on {node.name} is wrong about the guests that run twice"
+        for kind in findings.reported_damage(node):
+            yield f"{node.name} reports {kind} without cause"
     if not actual[0]:
         yield f"{node.name} has no quorum"
     for source, claim in shown.items():

@@ -27,6 +27,8 @@ class Node(services.Node, power_cuts.Node):
     client = None
     open_files_client = None
     absence = None  # the latest
+    kills_since_boot = 0
+    most_kills_in_one_boot = 0
 
     @property
     def is_cfsgate(self):
@@ -49,6 +51,8 @@ class Node(services.Node, power_cuts.Node):
     def _stop_service(self, number):
         self.check_alive()
         self.daemon.end(number, SECONDS)
+        self.kills_since_boot += number == signal.SIGKILL
+        self.most_kills_in_one_boot = max(self.most_kills_in_one_boot, self.kills_since_boot)
         if self.is_cfsgate and number != signal.SIGKILL:
             assert self.daemon.wait() == 0, f"the daemon of {self.name} failed as it stopped"
 
@@ -116,6 +120,7 @@ class Node(services.Node, power_cuts.Node):
     def power_on(self):
         """The client is already trying when corosync starts."""
         self.boot()
+        self.kills_since_boot = 0
         self.start_service()
         self.start_client()
         self.start_corosync()

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 
 import cfs
 from harness import aged_stores, forks
+from harness.findings import reported_damage
 from random_faults import checks, client, faults, hosts
 from random_faults.excuses import Finding
 from random_faults.hosts import Node, each
@@ -20,6 +21,7 @@ from random_faults.tally import Tally
 
 MARK = "mark.cfg"
 PROBLEMS_SHOWN = 3  # of each promise
+REPEATED_KILLS = 3  # the daemon reports so many in one boot
 
 
 @dataclasses.dataclass
@@ -175,6 +177,12 @@ class Series:
             if paths := differing(files_in(node.tree, directory), self.checked[directory]):
                 yield Finding("a replica differs", f"{node.name} in {directory}: {paths}")
 
+    def _check_notices(self):
+        for node in self.ring.nodes:
+            caused = {"repeated-crashes"} if node.most_kills_in_one_boot >= REPEATED_KILLS else set()
+            if node.is_cfsgate and (kinds := reported_damage(node) - caused):
+                yield Finding("a false alarm", f"{node.name} reports {sorted(kinds)}")
+
     def _inject(self, number, kind):
         ring, directory = self.ring, f"fault{number}"
         prng = random.Random(f"{self.plan.seed} {number}")
@@ -195,6 +203,7 @@ class Series:
         self.counts.add_fault(operations, files, forked, expected)
         self._judge(checks.findings(operations, files, forked, expected))
         self._judge(self._check_replicas(directory))
+        self._judge(self._check_notices())
         if ring.open_files:
             self._judge(self._check_open_files(editor, expected, settled))
         if version is not None:
