@@ -314,7 +314,7 @@ TEST(PlanMend, AdvisesNoReloadThatCostsQuorum) {
             with_config_version(with_votes(running, name, 3).value(), 9).value();
         host.local.file = host.configuration = text;
         const Plan plan = plan_repair(host, {{"file", text, {}}, {"past", running, {}}}, {});
-        return plan.problems.at(0).remedy;
+        return plan.problems.at(0).cure;
     };
     EXPECT_EQ(remedy_after_giving_votes_to("node1").find("run 'corosync-cfgtool -R'"), 0U);
     EXPECT_EQ(remedy_after_giving_votes_to("node3"),
