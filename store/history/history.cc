@@ -231,6 +231,20 @@ Result<std::vector<HistoryRecord>> History::find(const HistoryQuery& query,
     return records;
 }
 
+Result<std::vector<HistoryGap>> History::find_gaps() const {
+    using Gaps = std::vector<HistoryGap>;
+    return search_journal(source_, [](const JournalReader& journal) -> Result<Gaps> {
+        const auto skip = [](Sequence, std::string_view) -> Result<bool> { return true; };
+        Gaps gaps;
+        for (const JournalSegment& segment : journal.segments()) {
+            const auto end = CFSGATE_TRY(journal.read_forward(segment, segment.first, skip));
+            if (const auto gap = gap_before(segment, journal)) gaps.push_back(*gap);
+            if (const auto gap = gap_behind(segment, end, journal)) gaps.push_back(*gap);
+        }
+        return gaps;
+    });
+}
+
 Result<Sequence> History::locate(const Position& position) const {
     if (const auto* sequence = std::get_if<Sequence>(&position)) return *sequence;
     if (const auto* name = std::get_if<std::string>(&position)) return locate_snapshot(*name);

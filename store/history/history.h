@@ -98,6 +98,8 @@ public:
     /// may be written just now.
     Result<std::vector<HistoryRecord>> find(const HistoryQuery& query,
                                             std::vector<HistoryGap>* gaps = nullptr) const;
+    /// All gaps, oldest first. Reads the whole journal, but decodes no record.
+    Result<std::vector<HistoryGap>> find_gaps() const;
     /// The journal record after which the tree was so. Errors: NotFound; also for a version of an earlier tree
     /// whose place another one has taken, unless the present tree had that version too.
     Result<Sequence> locate(const Position& position) const;

@@ -234,14 +234,13 @@ Result<Sequence> check_history(const std::string& directory, const StateFile& st
 
 /// The gaps that `cfsgate log` reports. They are no findings, because a start has continued after them.
 void note_journal_gaps(const std::string& directory, CheckReport& report) {
-    // No entry has this name, so the search reads every record and keeps only state transfers.
-    const HistoryQuery everything{.path = "..", .oldest_first = true, .most = SIZE_MAX};
-    std::vector<HistoryGap> gaps;
     const auto history = History::open(directory);
-    const auto read = history ? history->find(everything, &gaps) : tl::unexpected(history.error());
-    if (!read)
-        report.notes.push_back({"the journal", "cannot search for gaps: " + read.error().detail});
-    for (const HistoryGap& gap : gaps) {
+    const auto gaps = history ? history->find_gaps() : tl::unexpected(history.error());
+    if (!gaps) {
+        report.notes.push_back({"the journal", "cannot search for gaps: " + gaps.error().detail});
+        return;
+    }
+    for (const HistoryGap& gap : *gaps) {
         const std::string from = gap.first == Sequence() ? "up" : std::to_string(gap.first.value());
         report.notes.push_back(
             {"the journal", "records " + from + " to " + std::to_string(gap.last.value()) +
