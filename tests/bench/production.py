@@ -106,6 +106,9 @@ def measure(options):
         members = [(name, stack.enter_context(rings.member(node))) for name, node in nodes.items()]
         os.sync()
         say("measuring")
+        # First, because an update of config.db rereads the latest records, which will be large.
+        for name, ask in members * (1 if options.quick else options.rounds):
+            figures["CPU time of a lone save, ms"][name].append(lone_save_ms(nodes[name], ask))
         for _ in range(2 if options.quick else TURNS_PER_ROUND * options.rounds):
             members.append(members.pop(0))
             for row, line in OPERATIONS.items():
@@ -113,8 +116,6 @@ def measure(options):
                     time.sleep(saves.PAUSE_SECONDS)
                     figures[f"{row}, ms"][name] += ask(
                         line.replace("nfs", "fuse") if name == rings.PMXCFS else line)
-        for name, ask in members * (1 if options.quick else options.rounds):
-            figures["CPU time of a lone save, ms"][name].append(lone_save_ms(nodes[name], ask))
         for name, ask in members:
             for row, size in memory_rows(nodes[name], ask):
                 figures[row][name].append(size)
