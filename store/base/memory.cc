@@ -17,10 +17,11 @@
 namespace cfsgate {
 namespace {
 
-/// glibc's defaults. Setting them keeps it from raising them to the largest buffer that was freed.
-constexpr int kOwnMappingBytes = 128 << 10;
-constexpr int kFreeBytesKept = 128 << 10;
-constexpr int kGrowthBeforeRelease = 256 << 10;
+/// Larger than the buffers of a 1 MiB save, which would otherwise fault in new pages each time.
+constexpr int kOwnMappingBytes = 2 << 20;
+constexpr int kFreeBytesKept = 4 << 20;
+/// More than a small save needs, so that such saves do not alternate with releases.
+constexpr int kGrowthBeforeRelease = 1 << 20;
 
 std::atomic<bool> is_memory_locked{false};
 

@@ -18,7 +18,7 @@ void configure_allocator(bool will_lock);
 /// Keeps each page of the process resident from its first use on.
 Status lock_memory();
 
-/// Returns the heap's free pages if the process has grown by 256 KiB since the last time. Otherwise
+/// Returns the heap's free pages if the process has grown by 1 MiB since the last time. Otherwise
 /// it only reads the size. Locked memory is unlocked meanwhile. Threads: any.
 void release_free_memory(const Logger& log);
 

@@ -74,6 +74,7 @@ DirectoryWorker::Next ConfigDbKeeper::poll() {
     const Status updated = update();
     if (!updated) return {updated.error().code == Errno::Busy ? kCopyPoll : kPauseAfterCopyFailure};
     if (had_changes_.exchange(false)) return {kPauseAfterCopy};
+    release_free_memory(log_);  // the saves have paused, so their buffers are not needed soon
     return {kCopyPoll, kCopyIdle};
 }
 
