@@ -11,6 +11,7 @@ import argparse
 import collections
 import contextlib
 import glob
+import itertools
 import os
 import statistics
 import tempfile
@@ -29,16 +30,15 @@ FURTHER_CONNECTIONS = 12
 SECONDS_AFTER_SAVE = 4  # in which config.db and the audit log follow
 DELAY_MS = 0.25
 TURNS_PER_ROUND = 10
-# The lines for member.py. A read follows the save of its file.
-OPERATIONS = {
-    "Save 1 KB": "save_bytes fuse 1000",
-    "Read 1 KB": "read_saved fuse",
-    "Save 50 KB": "save_bytes fuse 50000",
-    "Save 500 KB": "save_bytes fuse 500000",
-    "Save 1 KB over NFS": "save_bytes nfs 1000",
-    "Read 1 KB over NFS": "read_saved nfs",
-    "List the guests": "guests",
-}
+# The lines for member.py. Each server runs a whole group in its turn, so that the time between a
+# save and its read does not depend on the number of servers.
+OPERATIONS = [
+    {"Save 1 KB": "save_bytes fuse 1000", "Read 1 KB": "read_saved fuse"},
+    {"Save 50 KB": "save_bytes fuse 50000"},
+    {"Save 500 KB": "save_bytes fuse 500000"},
+    {"Save 1 KB over NFS": "save_bytes nfs 1000", "Read 1 KB over NFS": "read_saved nfs"},
+    {"List the guests": "guests"},
+]
 
 
 def start_ring(stack, options, name, command):
@@ -111,8 +111,8 @@ def measure(options):
             figures["CPU time of a lone save, ms"][name].append(lone_save_ms(nodes[name], ask))
         for _ in range(2 if options.quick else TURNS_PER_ROUND * options.rounds):
             members.append(members.pop(0))
-            for row, line in OPERATIONS.items():
-                for name, ask in members:
+            for group, (name, ask) in itertools.product(OPERATIONS, members):
+                for row, line in group.items():
                     time.sleep(saves.PAUSE_SECONDS)
                     figures[f"{row}, ms"][name] += ask(
                         line.replace("nfs", "fuse") if name == rings.PMXCFS else line)
