@@ -28,6 +28,10 @@ constexpr const char* kStoreLater =
 
 using MemberNames = std::vector<std::string>;
 
+std::string unsafe_on(const MemberNames& skipped) {
+    return "a rollback on " + joined(skipped) + " is not safe without the members that failed";
+}
+
 class ConfigurationRollback {
 public:
     ConfigurationRollback(Environment& environment, const RestoreConfiguration& restore,
@@ -43,14 +47,23 @@ public:
 
     Status run() {
         const MemberNames ring = CFSGATE_TRY(connected_members());
-        // Storing needs quorum. It can free a QDevice's vote for the members that miss it.
-        const bool is_stored = !risks_second_quorum(rollback_, ring) && try_to_store();
+        const bool is_stored = CFSGATE_TRY(may_store(ring)) && try_to_store();
         Status done = is_stored ? finish_stored(ring) : restore_outside_tree();
         if (is_stored || !done_.empty()) report_offline_members();
         return done;
     }
 
 private:
+    /// Storing gives the text to `ring` at once. That can free a QDevice's vote for the members that
+    /// miss it, or make quorum depend on lost members to which it cannot be given safely.
+    Result<bool> may_store(const MemberNames& ring) {
+        if (risks_second_quorum(rollback_, ring)) return false;
+        const auto is_connected = [&](const std::string& name) { return contains(ring, name); };
+        if (std::ranges::all_of(were_online_, is_connected) || regains_quorum(rollback_, ring))
+            return true;
+        return can_restore_without_quorum(rollback_, CFSGATE_TRY(reachable_members()));
+    }
+
     /// A write that reports an error may have taken effect all the same.
     bool try_to_store() {
         if (local_.perform(StoreConfiguration{rollback_.restored})) return true;
@@ -65,10 +78,11 @@ private:
         if (wait_until(clock, kAutomaticReloadTimeout, is_slow).empty()) return {};
         MemberNames members = were_online_;
         members.push_back(self_);
-        install_in_safe_order(members, ring);
+        const MemberNames skipped = install_in_safe_order(members, ring);
         wait_until(clock, kReloadTimeout, [&] { return obstacle(done_, original_version_); });
         const std::string left = obstacle({}, original_version_);
-        return left.empty() ? Status() : fail(Errno::TimedOut, left);
+        if (left.empty()) return {};
+        return fail(Errno::TimedOut, skipped.empty() ? left : left + "; " + unsafe_on(skipped));
     }
 
     Status restore_outside_tree() {
@@ -88,8 +102,7 @@ private:
         if (!contains(done_, self_)) {
             return fail(Errno::InputOutput,
                         (skipped.empty() ? "cannot restore corosync.conf on this node"
-                                         : "a rollback on " + joined(skipped) +
-                                               " is not safe without the members that failed") +
+                                         : unsafe_on(skipped)) +
                             (done_.empty() ? kRepeatLater : kStoreLater + done_.front()));
         }
         // Quorum may depend on a QDevice that the failed text has stopped or misdirected. The wait

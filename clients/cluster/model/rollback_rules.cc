@@ -81,6 +81,10 @@ bool has_own_majority(const Rollback& rollback, const std::vector<std::string>& 
     return RingSide{rollback.restored, nodes}.count(false).is_quorate;
 }
 
+bool regains_quorum(const Rollback& rollback, const std::vector<std::string>& nodes) {
+    return RingSide{rollback.restored, nodes}.count(rollback.had_qdevice_vote).is_quorate;
+}
+
 bool risks_second_quorum(const Rollback& rollback, const std::vector<std::string>& nodes) {
     return std::ranges::any_of(rollback.replaced, [&](const std::string& text) {
         return members_in(text).empty() || (can_split(rollback, nodes, rollback.restored, text) &&
@@ -104,14 +108,13 @@ std::optional<std::string> next_to_restore(const Rollback& rollback, std::vector
 
 bool can_restore_without_quorum(const Rollback& rollback,
                                 const std::vector<std::string>& reachable) {
-    const bool regains_quorum =
-        RingSide{rollback.restored, reachable}.count(rollback.had_qdevice_vote).is_quorate;
     std::vector<std::string> texts = rollback.replaced;
     texts.push_back(rollback.restored);
     for (const std::string& text : texts) {
         if (members_in(text).empty()) return false;
         if (side_under(text, rollback, reachable, false).nodes.empty()) continue;
-        if (!regains_quorum || can_split(rollback, reachable, rollback.restored, text))
+        if (!regains_quorum(rollback, reachable) ||
+            can_split(rollback, reachable, rollback.restored, text))
             return false;
     }
     std::vector<std::string> done;

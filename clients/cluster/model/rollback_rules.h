@@ -21,6 +21,9 @@ struct Rollback {
 /// Whether `nodes` have quorum under the restored text without a QDevice's vote.
 bool has_own_majority(const Rollback& rollback, const std::vector<std::string>& nodes);
 
+/// Whether `nodes` have quorum under the restored text if the QDevice votes as it did before.
+bool regains_quorum(const Rollback& rollback, const std::vector<std::string>& nodes);
+
 /// Whether giving the restored text to `nodes` alone makes two quorate sides possible that the
 /// replaced text rules out.
 bool risks_second_quorum(const Rollback& rollback, const std::vector<std::string>& nodes);
