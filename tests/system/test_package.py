@@ -409,6 +409,8 @@ done"""
 
 def test_the_nfs_mount_of_the_debian_page(host):
     host(f"{APT} /host/cfsgate.deb; mkdir /etc/pve/app; echo 'workers = 4' >/etc/pve/app/settings")
+    # The guest has no network, and its cache lacks the recommended packages.
+    host("echo 'APT::Install-Recommends false;' >/etc/apt/apt.conf.d/99recommends")
     for command in manual.procedures("debian.md")["debian.md#mount-it-over-nfs"]:
         output = host(command.text)
     assert [output] == command.lines and host.mounted("/srv/pve") == "nfs"
