@@ -73,7 +73,8 @@ def host(folder):
         yield Host(guest)
         # For whoever reads of a failure.
         if guest.process and guest.process.poll() is None:
-            print(guest.run("journalctl -b --no-pager -u cfsgated -u pve-cluster | tail -n 60").stdout)
+            print(guest.run("journalctl -b --no-pager -u cfsgated -u pve-cluster -u srv-pve.mount"
+                            " | tail -n 60").stdout)
 
 
 class Host:
