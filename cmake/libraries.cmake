@@ -24,7 +24,8 @@ find_package(tl-expected REQUIRED)
 
 # The version that libnfs reports depends on the tool that has built it.
 try_compile(is_libnfs_supported
-  SOURCE_FROM_CONTENT libnfs.cc "#include \"clients/nfs/libnfs.h\"\nint main() {}\n"
+  SOURCE_FROM_CONTENT libnfs.cc
+    "#include \"clients/nfs/libnfs.h\"\nint main() { cfsgate::clients::make_rpc_context(); }\n"
   CMAKE_FLAGS -DINCLUDE_DIRECTORIES=${PROJECT_SOURCE_DIR}
   LINK_LIBRARIES PkgConfig::LIBNFS NO_CACHE OUTPUT_VARIABLE libnfs_errors)
 if(NOT is_libnfs_supported)

@@ -121,7 +121,8 @@ NfsConnection::NfsConnection(NfsServer server, std::unique_ptr<RpcSession> sessi
     : server_(std::move(server)), session_(std::move(session)) {}
 
 Result<std::unique_ptr<NfsConnection>> NfsConnection::open(const NfsServer& server) {
-    auto session = RpcSession::connect(server.rpc, MOUNT_PROGRAM, MOUNT_V3);
+    // MOUNT shares the connection. libnfs 6 decodes a failed READ only on one that was made for NFS.
+    auto session = RpcSession::connect(server.rpc, NFS_PROGRAM, NFS_V3);
     if (!session) return fail_connect(server.rpc, session.error());
     std::unique_ptr<NfsConnection> connection(new NfsConnection(server, std::move(*session)));
     CFSGATE_TRY(connection->mount());

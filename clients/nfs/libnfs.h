@@ -36,9 +36,22 @@ CFSGATE_RPC_ASYNC(nfs3_rmdir);
 CFSGATE_RPC_ASYNC(nfs3_setattr);
 CFSGATE_RPC_ASYNC(nfs3_write);
 #undef CFSGATE_RPC_ASYNC
+
+/// Exported, but not declared in an installed header.
+extern "C" void rpc_set_timeout(rpc_context* context, int milliseconds);
 #endif
 
 namespace cfsgate::clients {
+
+/// A context that leaves timeouts to its caller, or null. By default, libnfs 6 fails each call of a
+/// raw context after a second.
+inline rpc_context* make_rpc_context() {
+    rpc_context* const context = rpc_init_context();
+#ifdef LIBNFS_API_V2
+    if (context != nullptr) rpc_set_timeout(context, 0);
+#endif
+    return context;
+}
 
 /// Begins a READ. `buffer` has room for the requested bytes, and outlives the call.
 inline int begin_nfs_read(rpc_context* context, rpc_cb callback, READ3args* arguments,

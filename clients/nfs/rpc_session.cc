@@ -49,7 +49,7 @@ int socket_error(int fd) {
 
 }  // namespace
 
-RpcSession::RpcSession(const RpcServer& server) : server_(server), context_(rpc_init_context()) {
+RpcSession::RpcSession(const RpcServer& server) : server_(server), context_(make_rpc_context()) {
     if (context_ != nullptr) rpc_set_auth(context_, own_credentials());
 }
 

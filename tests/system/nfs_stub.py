@@ -9,6 +9,7 @@ import socket
 import struct
 import threading
 
+AUTH_SYS = 1
 EXPORT = "/etc/pve"
 MOUNT, NFS = 100005, 100003
 PROCEDURES = ["null", "getattr", "setattr", "lookup", "access", "readlink", "read", "write", "create",
@@ -135,14 +136,15 @@ class Server:
 
     def answer(self, record):
         call = Arguments(record)
-        xid, _, _, program, _, number, _ = [call.u32() for _ in range(7)]
+        xid, _, _, program, _, number, flavor = [call.u32() for _ in range(7)]
         credential = Arguments(call.opaque())
         call.u32(), call.opaque()
         names = PROCEDURES if program == NFS else ["mount-null", "mnt"]
         name = names[number]
         with self.lock:
             self.calls[name] = self.calls.get(name, 0) + 1
-            self.note(credential)
+            if flavor == AUTH_SYS:  # libnfs 6 sends NULL calls without credentials
+                self.note(credential)
             hook = self.hooks.get(name, lambda: None)()
             if hook in (DROP, CLOSE):
                 return hook

@@ -233,7 +233,7 @@ def test_a_host_that_is_not_admitted(server):
     server.hooks["mnt"] = always(ACCES)
     done = nfs(server.port, "ls")
     assert (done.returncode, "[export]" in done.stderr) == (1, True)
-    server.hooks = {"mount-null": always(CLOSE)}
+    server.hooks = {"null": always(CLOSE)}
     done = nfs(server.port, "ls")
     assert (done.returncode, "and allows this host" in done.stderr) == (3, True)
 
@@ -292,7 +292,7 @@ def test_a_server_that_does_not_answer(server):
     with cfs.faster_than(5, "a time-out of a second"):
         done = nfs(server.port, "cat", "file", "--timeout", "1")
     assert (done.returncode, "timed out waiting for a response" in done.stderr) == (1, True)
-    server.hooks = {"mount-null": always(DROP)}
+    server.hooks = {"null": always(DROP)}
     with cfs.faster_than(5, "a time-out of a second"):
         done = nfs(server.port, "cat", "file", "--timeout", "1")
     assert done.returncode == 3
