@@ -410,8 +410,9 @@ done"""
 
 def test_the_nfs_mount_of_the_debian_page(host):
     host(f"{APT} /host/cfsgate.deb; mkdir /etc/pve/app; echo 'workers = 4' >/etc/pve/app/settings")
-    # The guest has no network, and its cache lacks the recommended packages.
+    # The guest has no network for recommended packages, and lacks the installer's netbase.
     host("echo 'APT::Install-Recommends false;' >/etc/apt/apt.conf.d/99recommends")
+    host("echo 'tcp 6 TCP' >>/etc/protocols")
     for command in manual.procedures("debian.md")["debian.md#mount-it-over-nfs"]:
         output = host(command.text)
     assert [output] == command.lines and host.mounted("/srv/pve") == "nfs"
