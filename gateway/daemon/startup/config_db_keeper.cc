@@ -8,6 +8,7 @@
 
 #include "replication/lineage/lineage_file.h"
 #include "store/base/memory.h"
+#include "store/config_db/known_config_db.h"
 #include "store/files/disk_space.h"
 #include "store/files/layout.h"
 #include "store/files/notices.h"

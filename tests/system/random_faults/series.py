@@ -179,7 +179,8 @@ class Series:
 
     def _check_notices(self):
         for node in self.ring.nodes:
-            caused = {"repeated-crashes"} if node.most_kills_in_one_boot >= REPEATED_KILLS else set()
+            has_crashed = node.most_kills_in_one_boot >= REPEATED_KILLS
+            caused = {"repeated-crashes"} if has_crashed else set()
             if node.is_cfsgate and (kinds := reported_damage(node) - caused):
                 yield Finding("a false alarm", f"{node.name} reports {sorted(kinds)}")
 
