@@ -71,9 +71,6 @@ cfsgate_fuzz(wal
   LIBRARIES cfsgate_config_db cfsgate_store)
 
 # Proxmox VE's file formats. The seeded tests in pve_test check the same invariants.
-add_library(cfsgate_pve_invariants STATIC pve_invariants.cc)
-target_link_libraries(cfsgate_pve_invariants PUBLIC cfsgate_pve)
-cfsgate_cold_code(cfsgate_pve_invariants)
 foreach(format ceph_config datacenter firewall guest_config hosts json list node_lines
     property_string section_config user_config vzdump_cron)
   cfsgate_fuzz(pve_${format}
