@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "store/base/ids.h"
 #include "store/base/result.h"
 #include "store/recovery/finding.h"
 
