@@ -323,6 +323,18 @@ protected:
         const SaveLog log = test::take(SaveLog::open(history().source()));
         return log.parts().empty() ? Sequence() : log.parts().back().header.end.sequence;
     }
+    void expect_snapshot_only_after_putting(const std::string& content) {
+        const Sequence earlier = condensed();
+        for (int half = 0; half < 2; ++half) add_small_records();
+        const Sequence before_put = last();
+        test::take(store->sync(before_put));
+        EXPECT_EQ(condensed(), earlier);
+        EXPECT_EQ(directory.files("snapshot.").size(), 1U);
+        put("b", content);
+        // The maintenance thread can see the bytes in the journal before the tree has the change.
+        test::wait_for([&] { return condensed() >= before_put; });
+        EXPECT_EQ(directory.files("snapshot.").size(), 2U);
+    }
 };
 
 TEST_F(EarlySnapshotTest, ManySmallRecordsAreCondensedAlsoAcrossARestart) {
@@ -338,10 +350,7 @@ TEST_F(EarlySnapshotTest, ALargeTreeWaitsForAsMuchJournal) {
     put("b", megabyte);
     put("c", megabyte.substr(500'000));
     test::take(store->past().write_snapshot());
-    for (int half = 0; half < 2; ++half) add_small_records();
-    put("b", megabyte);
-    test::wait_for([&] { return condensed() == last(); });
-    EXPECT_EQ(directory.files("snapshot.").size(), 2U);
+    expect_snapshot_only_after_putting(megabyte);
 }
 
 TEST_F(EarlySnapshotTest, TheTreeAndTheSavesFileCountAlsoAfterARestart) {
@@ -352,10 +361,7 @@ TEST_F(EarlySnapshotTest, TheTreeAndTheSavesFileCountAlsoAfterARestart) {
     put("b", std::string(500'000, 'x'));
     test::take(store->past().write_snapshot());
     restart();
-    for (int half = 0; half < 2; ++half) add_small_records();
-    put("b", noise);
-    test::wait_for([&] { return condensed() == last(); });
-    EXPECT_EQ(directory.files("snapshot.").size(), 2U);
+    expect_snapshot_only_after_putting(noise);
 }
 
 }  // namespace
