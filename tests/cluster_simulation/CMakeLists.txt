@@ -21,4 +21,12 @@ if(NOT CFSGATE_SANITIZE)
   set_tests_properties(cluster_simulation.sample cluster_simulation.self_test PROPERTIES
     TIMEOUT 1200 LABELS simulation)
   cfsgate_tier(ci cluster_simulation.sample cluster_simulation.self_test)
+
+  # Storing this rollback would cost n1 its quorum, and n2 could not safely follow.
+  add_test(NAME cluster_simulation.unfinishable_rollback
+    COMMAND simulate_cluster --replay bad-edit-of-votes/3-qdevice-heavy2/off-n3@1)
+  set_tests_properties(cluster_simulation.unfinishable_rollback PROPERTIES
+    TIMEOUT 1200 LABELS simulation
+    PASS_REGULAR_EXPRESSION "a rollback without them is not safe" FAIL_REGULAR_EXPRESSION "FAILED ")
+  cfsgate_tier(ci cluster_simulation.unfinishable_rollback)
 endif()
