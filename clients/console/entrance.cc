@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "clients/console/json_answer.h"
+#include "store/base/json.h"
 #include "store/base/random_secret.h"
 #include "store/model/digest.h"
 
@@ -78,7 +79,7 @@ bool Entrance::is_from_here(const http::Request& request) {
 }
 
 http::Answer Entrance::enter(const http::Request& request) {
-    const auto body = nlohmann::json::parse(request.body, nullptr, false);
+    const auto body = parse_json(request.body);
     const std::string ticket = body.is_object() ? body.value("ticket", "") : "";
     const MutexLock lock(mutex_);
     const std::size_t page = pages_.size();

@@ -25,6 +25,7 @@
 #include "clients/host/host_names.h"
 #include "clients/instance/control_client.h"
 #include "gateway/http/server.h"
+#include "store/base/json.h"
 #include "store/base/json_bytes.h"
 
 namespace cfsgate::console {
@@ -103,7 +104,7 @@ private:
         if (!entrance_.admits(request)) {
             return refusal(401, "not logged in; open the latest URL printed by cfsgate web");
         }
-        json asked = json::parse(request.body, nullptr, false);
+        json asked = parse_json(request.body);
         decode_byte_strings(asked);
         if (request.path == "/api/ask") return ask_daemon(std::move(asked));
         if (request.path == "/api/run") return run_command(asked);

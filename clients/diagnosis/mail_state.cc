@@ -11,6 +11,7 @@
 #include "gateway/api/codec.h"
 #include "store/base/directories.h"
 #include "store/base/files.h"
+#include "store/base/json.h"
 #include "store/base/quoting.h"
 
 namespace cfsgate::clients {
@@ -44,7 +45,7 @@ Status write_mail_state(const std::string& path, const MailState& state, Flush f
 }  // namespace
 
 Result<MailState> parse_mail_state(const std::string& text) {
-    const nlohmann::json document = nlohmann::json::parse(text, nullptr, false);
+    const nlohmann::json document = parse_json(text);
     MailState state;
     std::vector<std::string> malformed;
     MailState::fields(state, codec::FieldReader(document, "", malformed));

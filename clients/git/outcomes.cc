@@ -9,6 +9,7 @@
 #include "gateway/health/host_record.h"
 #include "store/base/files.h"
 #include "store/base/fnv1a.h"
+#include "store/base/json.h"
 #include "store/base/json_bytes.h"
 #include "store/base/numbers.h"
 #include "store/base/quoting.h"
@@ -34,7 +35,7 @@ health::Findings judge_run(const std::string& directory, Run run, const std::str
 /// Release 129cd1c5 kept both results in one file. Each stands until its job has run again.
 void add_released_outcome(const std::string& path,
                           std::map<std::string, responses::FindingRecord>& records) {
-    auto outcome = nlohmann::json::parse(read_small_file(path).value_or(""), nullptr, false);
+    auto outcome = parse_json(read_small_file(path).value_or(""));
     decode_byte_strings(outcome);
     if (number_field(outcome, {"format"}) != 1U) {
         records[path] = health::unreadable_record(path, "unknown format");

@@ -12,6 +12,7 @@
 #include "clients/host/command_process.h"
 #include "clients/instance/status_client.h"
 #include "clients/terminal/listing.h"
+#include "store/base/json.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -52,7 +53,7 @@ std::string ask_node(const SshClient& ssh, const std::string& host, const std::s
                                "--", quoted(path.empty() ? "/" : path)},
                               kForOneNode);
     if (!done) return done.error().detail;
-    const json answer = json::parse(done->output, nullptr, false);
+    const json answer = parse_json(done->output);
     // It ends with 1 as well where a part of its journal cannot be read.
     if (!answer.is_object()) {
         return done->errors.empty()

@@ -14,6 +14,7 @@
 #include "clients/terminal/output.h"
 #include "clients/terminal/table.h"
 #include "store/base/base64.h"
+#include "store/base/json.h"
 #include "store/base/json_bytes.h"
 
 namespace cfsgate::clients {
@@ -60,8 +61,7 @@ Result<std::pair<json, std::string>> converse(const UniqueFd& socket, json reque
         searched = text.size();
         CFSGATE_TRY(receive_more(socket, text));
     }
-    json response =
-        json::parse(text.begin(), text.begin() + static_cast<std::ptrdiff_t>(end), nullptr, false);
+    json response = parse_json(std::string_view(text).substr(0, end));
     text.erase(0, end + 1);
     if (request.contains(requests::kByteStrings)) decode_byte_strings(response);
     const std::size_t wanted =

@@ -7,6 +7,7 @@
 #include "clients/instance/status_client.h"
 #include "clients/terminal/listing.h"
 #include "store/base/files.h"
+#include "store/base/json.h"
 #include "store/files/catalog.h"
 #include "store/files/directory_lock.h"
 #include "store/model/limits.h"
@@ -57,7 +58,7 @@ std::optional<std::string> lag_of_stopped_shadow(const Arguments& arguments) {
     const std::string text = read_small_file(tally, limits::kFileBytesMax).value_or("");
     return describe_shadow_lag(
         is_running ? "the shadow does not respond" : "the shadow is not running",
-        responses::decode_status(nlohmann::json::parse(text, nullptr, false)).shadow);
+        responses::decode_status(parse_json(text)).shadow);
 }
 
 }  // namespace cfsgate::clients

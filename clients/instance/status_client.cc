@@ -3,6 +3,8 @@
 
 #include <utility>
 
+#include "store/base/json.h"
+
 namespace cfsgate::clients {
 
 StatusAnswer ask_status(const std::string& control, const requests::Status& request,
@@ -19,7 +21,7 @@ StatusAnswer ask_status(const Arguments& arguments) {
 }
 
 std::optional<responses::Status> parse_status(const std::string& output) {
-    const nlohmann::json document = nlohmann::json::parse(output, nullptr, false);
+    const nlohmann::json document = parse_json(output);
     if (!document.is_object()) return {};
     return responses::decode_status(document);
 }

@@ -10,6 +10,7 @@
 #include "gateway/health/host_record.h"
 #include "store/base/directories.h"
 #include "store/base/files.h"
+#include "store/base/json.h"
 #include "store/base/json_bytes.h"
 #include "store/files/file_io.h"
 #include "store/history/change_feed.h"
@@ -91,7 +92,7 @@ std::vector<MirrorStatus> read_mirror_statuses(const std::string& control) {
         const std::string path = directory + "/" + name;
         const auto text = read_small_file(path, limits::kFileBytesMax);
         if (!text && text.error().code == Errno::NotFound) continue;  // it was just removed
-        auto document = nlohmann::json::parse(text.value_or(""), nullptr, false);
+        auto document = parse_json(text.value_or(""));
         decode_byte_strings(document);
         const auto record = responses::decode<ProgressRecord>(document);
         const bool runs = health::is_marked_running(path + kLockSuffix).value_or(false);

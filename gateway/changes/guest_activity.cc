@@ -49,7 +49,7 @@ store::GuestActivities read_guest_activities(std::string_view metrics,
                                              std::string_view cluster_log) {
     store::GuestActivities guests;
     for (const std::string_view line : pve::split_lines(metrics)) read_guest_report(line, guests);
-    const auto log = nlohmann::json::parse(cluster_log, nullptr, false);
+    const auto log = parse_json(cluster_log);
     const auto entries = log.find("data");
     if (entries == log.end()) return guests;
     for (const nlohmann::json& entry : *entries) {

@@ -17,6 +17,7 @@
 #include "gateway/file_system/requester.h"
 #include "gateway/net/listening_socket.h"
 #include "store/base/contain.h"
+#include "store/base/json.h"
 #include "store/base/json_bytes.h"
 #include "store/base/memory.h"
 
@@ -77,7 +78,7 @@ std::string make_response(Result<json> result) {
 
 std::string answer_line(std::string_view line, const ControlHandler& handler,
                         const std::stop_token& stop, ControlCounters& counters) {
-    json request = json::parse(line.begin(), line.end(), nullptr, false);
+    json request = parse_json(line);
     if (!request.is_object() || !request.contains("command") || !request["command"].is_string()) {
         ++counters.bad_requests;
         return make_response(

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "store/base/files.h"
+#include "store/base/json.h"
 #include "store/base/json_bytes.h"
 #include "store/base/quoting.h"
 
@@ -48,7 +49,7 @@ responses::FindingRecord read_record(const std::string& control, const std::stri
     const auto text = read_small_file(path, kHostRecordBytesMax);
     if (!text && text.error().code == Errno::NotFound) return {};
     if (!text) return unreadable_record(path, text.error().detail);
-    nlohmann::json document = nlohmann::json::parse(*text, nullptr, false);
+    nlohmann::json document = parse_json(*text);
     decode_byte_strings(document);
     responses::FindingRecord record;
     std::vector<std::string> malformed;

@@ -18,8 +18,7 @@ constexpr std::chrono::seconds kForForcedQuorum{15};
 constexpr std::chrono::seconds kForExpectedVotes{2};
 
 std::optional<ForcedPeriod> read_period(const std::string& file) {
-    const json object =
-        json::parse(read_small_file(file, kForcedFileMax).value_or(""), nullptr, false);
+    const json object = parse_json(read_small_file(file, kForcedFileMax).value_or(""));
     if (!object.is_object()) return {};
     auto period = responses::decode<ForcedPeriod>(object);
     if (period.ended <= 0) period.ended.reset();  // the file has 0 while the period lasts

@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "store/base/json.h"
+
 namespace cfsgate::gateway::daemon {
 namespace {
 
@@ -93,8 +95,7 @@ void add_published_health(const replication::Values& values, responses::Status& 
         const auto value = values.get(node.name, kHealthKey, replication::Values::Orphans::Skip);
         if (!value || std::ranges::count(status.cluster->configuration.plain_members, node.id) > 0)
             continue;
-        responses::NodeHealth health =
-            responses::decode<responses::NodeHealth>(nlohmann::json::parse(*value, nullptr, false));
+        responses::NodeHealth health = responses::decode<responses::NodeHealth>(parse_json(*value));
         if (!health.version.empty()) node.version = health.version;
         if (health.sends_mail) status.mail_senders.push_back(node.name);
         for (responses::Finding& finding : health.findings) {

@@ -30,7 +30,7 @@ constexpr std::chrono::seconds kInviteStopTime{2};
 
 /// A file that is no invitation, such as one that is just being written, never holds.
 bool is_valid_invitation(std::string_view content, std::time_t now) {
-    const auto invitation = nlohmann::json::parse(content, nullptr, false);
+    const auto invitation = parse_json(content);
     if (!invitation.is_object()) return false;
     const auto end = invitation.find(kInvitationEnd);
     return end != invitation.end() && end->is_number_integer() && end->get<std::int64_t>() > now;

@@ -6,6 +6,7 @@
 
 #include "gateway/api/responses.h"
 #include "store/base/files.h"
+#include "store/base/json.h"
 #include "store/base/quoting.h"
 #include "store/files/catalog.h"
 #include "store/model/limits.h"
@@ -35,7 +36,7 @@ Status Tally::load() {
     const auto text = read_small_file(file_, limits::kFileBytesMax);
     if (!text && text.error().code == Errno::NotFound) return {};
     if (!text) return tl::unexpected(text.error());
-    const auto document = nlohmann::json::parse(*text, nullptr, false);
+    const auto document = parse_json(*text);
     responses::Status stored = responses::decode_status(document);
     if (!stored.shadow || !stored.malformed_fields.empty() ||
         document.value("format", nlohmann::json()) != kTallyFormat) {

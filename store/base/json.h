@@ -4,5 +4,13 @@
 #pragma once
 
 #include <nlohmann/json.hpp>
+#include <string_view>
 
 extern template class nlohmann::basic_json<>;
+
+namespace cfsgate {
+
+/// The value is_discarded() if the text is not JSON.
+nlohmann::json parse_json(std::string_view text);
+
+}  // namespace cfsgate

@@ -64,7 +64,7 @@ Result<std::vector<std::string>> ha_services_on(std::string_view node,
                                                 std::string_view manager_status) {
     std::vector<std::string> found;
     if (trim(manager_status).empty()) return found;
-    const auto status = nlohmann::json::parse(manager_status, nullptr, false);
+    const auto status = parse_json(manager_status);
     if (!status.is_object()) {
         return fail(Errno::Invalid,
                     "cannot parse " + std::string(kHaManagerFile) + ": not a JSON object");

@@ -195,7 +195,7 @@ bool has_ipam_subnet(std::string_view database, std::string_view id) {
     const std::string network = std::string(parts[1]) + "/" + std::string(parts[2]);
     const auto entry =
         nlohmann::json::json_pointer("/zones") / std::string(parts[0]) / "subnets" / network;
-    return nlohmann::json::parse(database, nullptr, false).contains(entry);
+    return parse_json(database).contains(entry);
 }
 
 }  // namespace cfsgate::pve

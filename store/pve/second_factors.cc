@@ -25,7 +25,7 @@ std::vector<EnabledUser> enabled_users(std::string_view user_config) {
 
 std::set<std::string> users_with_factors(std::string_view factor_config) {
     std::set<std::string> names;
-    const auto config = nlohmann::json::parse(factor_config, nullptr, false);
+    const auto config = parse_json(factor_config);
     const auto users = config.find("users");
     if (users == config.end() || !users->is_object()) return names;
     for (const auto& [name, factors] : users->items()) {

@@ -6,6 +6,7 @@
 
 #include "clients/cluster/formats/configuration.h"
 #include "clients/terminal/json_fields.h"
+#include "store/base/json.h"
 #include "store/base/numbers.h"
 
 namespace cfsgate::clients {
@@ -22,7 +23,7 @@ std::string firewall_advice(const std::string& protocol, const std::string& port
 
 std::set<std::uint64_t> vmids_in_vmlist(std::string_view vmlist) {
     std::set<std::uint64_t> vmids;
-    const nlohmann::json list = nlohmann::json::parse(vmlist, nullptr, false);
+    const nlohmann::json list = parse_json(vmlist);
     const nlohmann::json& guests = field(list, {"ids"});
     if (!guests.is_object()) return vmids;
     for (const auto& guest : guests.items()) {
@@ -33,7 +34,7 @@ std::set<std::uint64_t> vmids_in_vmlist(std::string_view vmlist) {
 
 std::set<std::string> online_in_members(std::string_view members) {
     std::set<std::string> online;
-    const nlohmann::json file = nlohmann::json::parse(members, nullptr, false);
+    const nlohmann::json file = parse_json(members);
     const nlohmann::json& nodes = field(file, {"nodelist"});
     if (!nodes.is_object()) return online;
     for (const auto& node : nodes.items()) {

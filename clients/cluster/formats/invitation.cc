@@ -8,6 +8,7 @@
 #include "clients/terminal/json_fields.h"
 #include "gateway/api/responses.h"
 #include "store/base/base64.h"
+#include "store/base/json.h"
 #include "store/model/digest.h"
 #include "store/model/invitations.h"
 
@@ -41,7 +42,7 @@ bool is_invitation(std::string_view text) { return text.starts_with(kBegin); }
 Result<Invitation> read_invitation(std::string_view text) {
     if (!is_invitation(text)) return fail(Errno::Invalid, "not a join token");
     const auto bytes = decode_base64(std::string(text.substr(kBegin.size())));
-    const json object = json::parse(bytes.value_or(""), nullptr, false);
+    const json object = parse_json(bytes.value_or(""));
     if (!object.is_object()) {
         return fail(Errno::Invalid, "the join token is incomplete; copy the entire line");
     }
@@ -70,7 +71,7 @@ std::string invitation_record_text(const InvitationRecord& record) {
 }
 
 Result<InvitationRecord> read_invitation_record(const std::string& node, const std::string& text) {
-    const json object = json::parse(text, nullptr, false);
+    const json object = parse_json(text);
     InvitationRecord record;
     record.node = node;
     record.secret_digest = text_field(object, {"secret_sha256"});

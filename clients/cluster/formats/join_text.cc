@@ -49,7 +49,7 @@ Result<std::string> make_join_text(std::string_view configuration, const std::st
 
 Result<JoinInformation> read_join_text(std::string_view text) {
     const auto bytes = decode_base64(std::string(text));
-    const json information = json::parse(bytes.value_or(""), nullptr, false);
+    const json information = parse_json(bytes.value_or(""));
     if (!information.is_object()) {
         return fail(Errno::Invalid, "invalid join information; copy the entire text");
     }

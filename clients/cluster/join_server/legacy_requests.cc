@@ -10,6 +10,7 @@
 
 #include "clients/host/corosync_settings.h"
 #include "store/base/default_paths.h"
+#include "store/base/json.h"
 #include "store/base/numbers.h"
 
 namespace cfsgate::clients {
@@ -145,7 +146,7 @@ std::string legacy_info_output(LegacyOutput output, const JoinInfo& info) {
 
 Result<LegacyRequest> translate_legacy_request(std::string_view body, const std::string& node,
                                                std::string_view configuration) {
-    const json array = json::parse(body, nullptr, false);
+    const json array = parse_json(body);
     LegacyWords words;
     if (array.is_array()) {
         for (const json& word : array) {

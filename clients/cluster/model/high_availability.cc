@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "clients/terminal/json_fields.h"
+#include "store/base/json.h"
 #include "store/pve/section_config.h"
 
 namespace cfsgate::clients {
@@ -29,13 +30,12 @@ bool is_lrm_armed(const json& status, Moment now) {
 
 std::map<std::string, HaState> ha_states_in(const HaFiles& files, Moment now) {
     std::map<std::string, HaState> states;
-    const json manager = json::parse(files.manager, nullptr, false);
+    const json manager = parse_json(files.manager);
     const std::string master = is_stale(manager, now) ? "" : text_field(manager, {"master_node"});
     const bool is_disarmed = text_field(manager, {"disarm", "state"}) == "disarmed";
     for (const auto& [node, text] : files.nodes) {
         if (text.empty() && node != master) continue;
-        states[node] = {is_lrm_armed(json::parse(text, nullptr, false), now),
-                        node == master && !is_disarmed};
+        states[node] = {is_lrm_armed(parse_json(text), now), node == master && !is_disarmed};
     }
     // A stopped manager leaves its last services in manager_status.
     if (pve::parse_section_config(files.resources).sections.empty()) return states;

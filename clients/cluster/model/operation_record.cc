@@ -6,6 +6,7 @@
 #include "clients/terminal/json_fields.h"
 #include "gateway/api/codec.h"
 #include "store/base/base64.h"
+#include "store/base/json.h"
 #include "store/base/numbers.h"
 
 namespace cfsgate::clients {
@@ -114,7 +115,7 @@ std::string encode_operation_record(const OperationRecord& record) {
 }
 
 Result<OperationRecord> parse_operation_record(const std::string& text) {
-    const json log = json::parse(text, nullptr, false);
+    const json log = parse_json(text);
     if (number_field(log, {"format"}) != kOperationLogFormat)
         return fail(Errno::BadMessage, "unknown format");
     OperationRecord record{{}, text_field(log, {"id"})};

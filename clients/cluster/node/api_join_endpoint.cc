@@ -13,6 +13,7 @@
 #include "clients/host/https.h"
 #include "clients/terminal/json_fields.h"
 #include "clients/terminal/question.h"
+#include "store/base/json.h"
 #include "store/base/numbers.h"
 #include "store/pve/text.h"
 
@@ -168,7 +169,7 @@ private:
         }
         const auto response = send_https(request, pin_);
         if (!response) return tl::unexpected(api_connection_error(host_, response.error()));
-        const json body = json::parse(response->body, nullptr, false);
+        const json body = parse_json(response->body);
         if (response->status == kSuccess && body.is_object()) return field(body, {"data"});
         if (credentials_.empty() && response->status == kUnauthorized) {
             return fail(Errno::NoAccess,

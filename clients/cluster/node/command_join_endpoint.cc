@@ -14,6 +14,7 @@
 #include "clients/instance/status_client.h"
 #include "clients/terminal/output.h"
 #include "store/base/default_paths.h"
+#include "store/base/json.h"
 #include "store/base/numbers.h"
 
 namespace cfsgate::clients {
@@ -130,7 +131,7 @@ Result<LinkReport> CommandJoinEndpoint::probe(const LinkProbe& link) {
     }
     // If its port is taken, it is usually by the responder for another joining host, which answers.
     responder.wait();
-    return join_protocol::decode_report(nlohmann::json::parse(report, nullptr, false));
+    return join_protocol::decode_report(parse_json(report));
 }
 
 Result<JoinGrant> CommandJoinEndpoint::add_member(const NewMember& member, Admission admission) {

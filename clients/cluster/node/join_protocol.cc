@@ -9,6 +9,7 @@
 #include "clients/terminal/json_fields.h"
 #include "gateway/api/responses.h"
 #include "store/base/base64.h"
+#include "store/base/json.h"
 #include "store/base/numbers.h"
 
 namespace cfsgate::clients::join_protocol {
@@ -153,7 +154,7 @@ EncodedRequest encode_request(const Request& request) {
 }
 
 Result<Request> decode_request(std::string_view route, std::string_view body) {
-    const json object = json::parse(body, nullptr, false);
+    const json object = parse_json(body);
     if (!object.is_object()) return fail(Errno::Invalid, "the join request is not a JSON object");
     Request request = CFSGATE_TRY(decode_unchecked(route, object));
     CFSGATE_TRY(check_request(request));

@@ -13,6 +13,7 @@
 #include "clients/cluster/model/cluster_state.h"
 #include "clients/cluster/model/root_ssh.h"
 #include "clients/terminal/json_fields.h"
+#include "store/base/json.h"
 #include "store/base/quoting.h"
 #include "store/pve/text.h"
 
@@ -119,7 +120,7 @@ SshClient::SshClient(const std::string& local_configuration, const ReadFile& rea
         }
     }
     if (host_keys_.empty()) return;
-    const auto membership = nlohmann::json::parse(read(".members"), nullptr, false);
+    const auto membership = parse_json(read(".members"));
     // Before Proxmox VE 8.2, one file held the keys of all nodes.
     const std::string shared_keys = read("priv/known_hosts");
     for (auto& [name, keys] : host_keys_) {

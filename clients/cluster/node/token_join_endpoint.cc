@@ -15,6 +15,7 @@
 #include "clients/terminal/json_fields.h"
 #include "clients/terminal/output.h"
 #include "store/base/base64.h"
+#include "store/base/json.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -44,7 +45,7 @@ struct TokenSession {
             case join_protocol::kHttpForbidden: return fail(Errno::NoAccess, message);
             default: return fail(Errno::InputOutput, message);
         }
-        json object = json::parse(response->body, nullptr, false);
+        json object = parse_json(response->body);
         if (!object.is_object()) return fail(Errno::TryAgain, "its response is not valid JSON");
         return object;
     }
@@ -125,7 +126,7 @@ private:
             unreachable_ = server;
             return tl::unexpected(shown.error());
         }
-        const json certificates = json::parse(shown->body, nullptr, false);
+        const json certificates = parse_json(shown->body);
         const std::string authority = text_field(certificates, {"authority"});
         const std::string own = text_field(certificates, {"member"});
         if (certificate_pin(authority).value_or("") != invitation_.pin) {

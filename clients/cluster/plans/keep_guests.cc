@@ -148,7 +148,7 @@ std::string saved_text(const OwnGuests& own) {
 }
 
 Result<OwnGuests> read_own_guests(std::string_view text) {
-    const json saved = json::parse(text, nullptr, false);
+    const json saved = parse_json(text);
     if (!saved.is_object()) {
         return fail(Errno::Invalid, "cannot parse the guests saved by an interrupted join");
     }

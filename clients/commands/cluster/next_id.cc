@@ -22,7 +22,7 @@ Result<int> run_guests_next_id(const Arguments& arguments, Environment& environm
     const auto answer = ask(arguments.control, requests::Get{".vmlist"});
     if (!answer.response) return report(answer.error);
     const std::string text = decode_base64(answer.decoded().data).value_or("");
-    if (!nlohmann::json::parse(text, nullptr, false).is_object())
+    if (!parse_json(text).is_object())
         return refuse(arguments, "cannot parse .vmlist from the daemon", kFailed);
     const auto datacenter = CFSGATE_TRY(environment.local().tree().read("datacenter.cfg"));
     const std::set<std::uint64_t> taken = vmids_in_vmlist(text);

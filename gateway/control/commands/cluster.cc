@@ -8,6 +8,7 @@
 #include "replication/cluster_sequencer.h"
 #include "replication/values/values.h"
 #include "store/base/display.h"
+#include "store/base/json.h"
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
@@ -75,7 +76,7 @@ Result<responses::ClusterLog> respond(ControlContext& context, const requests::C
     }
     const std::string text = replication::to_json(context.values.log().newest(
         static_cast<std::size_t>(request.count), request.user.value_or("")));
-    const auto log = nlohmann::json::parse(text, nullptr, false);
+    const auto log = parse_json(text);
     if (log.is_discarded())
         return fail(Errno::InputOutput, "cannot read the cluster log: invalid JSON");
     return responses::decode<responses::ClusterLog>({{"entries", log["data"]}});
