@@ -19,15 +19,19 @@
 namespace cfsgate::clients {
 namespace {
 
+std::vector<std::string> disconnected_members(const ClusterState& state) {
+    std::vector<std::string> names;
+    for (const ListedNode& member : state.members()) {
+        if (!state.is_connected(member.name) && member.name != state.local.name)
+            names.push_back(member.name);
+    }
+    return names;
+}
+
 Problem quorum_problem(const ClusterState& start, const ClusterState& failed,
                        const std::string& when) {
     const VoteCount count = count_votes(failed);
-    std::vector<std::string> offline;
-    for (const ListedNode& member : start.members()) {
-        if (!start.is_connected(member.name) && member.name != start.local.name) {
-            offline.push_back(member.name);
-        }
-    }
+    const std::vector<std::string> offline = disconnected_members(start);
     std::string cure = "check the votes with 'cfsgate status'";
     if (!offline.empty()) {
         cure = "start " + joined(offline) +
@@ -39,6 +43,27 @@ Problem quorum_problem(const ClusterState& start, const ClusterState& failed,
             "the cluster would lose quorum, with " + std::to_string(count.present) + " of " +
                 std::to_string(count.expected) + " votes, " + when,
             cure};
+}
+
+/// A member that is off keeps the QDevice in its own corosync.conf. Once the others have left the
+/// QNetd server, lms gives that member a quorum of its own.
+std::optional<Problem> lms_problem(const ClusterState& start, const ClusterState& after,
+                                   const Action& action) {
+    if (!has_lms_qdevice(start.configuration.value_or("")) || !after.configuration ||
+        has_qdevice(*after.configuration)) {
+        return {};
+    }
+    const std::vector<std::string> offline = disconnected_members(start);
+    if (offline.empty()) return {};
+    Problem problem{"apart",
+                    "this needs a configuration without the QDevice, whose votes could then give " +
+                        joined(offline) + " a separate quorum",
+                    "start " + joined(offline) + " first, or remove permanently lost nodes"};
+    if (action.is<AddMember>()) {
+        problem.name.clear();  // the member's own command would refuse
+        problem.cure += ", or remove the QDevice on a member: cfsgate cluster qdevice-remove";
+    }
+    return problem;
 }
 
 /// Follows the plan and each of its rollbacks through the model.
@@ -64,6 +89,7 @@ public:
         std::vector<Problem> found;
         // Without the QDevice's vote, a loss of quorum is only a consequence.
         if (qdevice_ || quorum_) found.push_back(qdevice_ ? *qdevice_ : *quorum_);
+        if (lms_ && found.empty()) found.push_back(*lms_);
         if (!fenced_.empty()) {
             found.push_back(
                 {"ha",
@@ -96,6 +122,8 @@ private:
         }
         ClusterState after = apply(before, action);
         check_quorum(after, action, direction);
+        if (!lms_ && after.configuration != before.configuration)
+            lms_ = lms_problem(start_, after, action);
         if (!qdevice_ && after.configuration != before.configuration) {
             // A rollback may return to votes that already broke the rule.
             const ClusterState& accepted = direction == Direction::Back ? start_ : before;
@@ -123,6 +151,7 @@ private:
     bool is_forced_;
     std::optional<Problem> quorum_;
     std::optional<Problem> qdevice_;
+    std::optional<Problem> lms_;
     std::set<std::string> fenced_;
 };
 

@@ -12,6 +12,7 @@ namespace cfsgate::clients {
 /// Checks every intermediate state of the plan and of each possible rollback:
 ///   - a quorate cluster stays quorate, unless the plan declares an exception;
 ///   - corosync-qdevice keeps running: with ffsplit, every node has exactly one vote;
+///   - an lms QDevice is not taken out while a member is offline;
 ///   - no node with an armed watchdog is at risk of fencing;
 ///   - every node that a step or a rollback needs is reachable over SSH;
 ///   - corosync on every member accepts the final configuration, and has the same authkey.

@@ -9,6 +9,7 @@
 #include "clients/cluster/plans/join.h"
 #include "clients/cluster/plans/leave.h"
 #include "clients/cluster/plans/membership.h"
+#include "clients/cluster/plans/qdevice.h"
 #include "clients/cluster/plans/remove.h"
 #include "tests/unit/clients/cluster/hosts.h"
 
@@ -77,6 +78,33 @@ TEST(QdeviceRules, AllowVoteChangesWithLms) {
     EXPECT_FALSE(
         steps(validated(qdevice_member("lms"), plan_delnode(qdevice_member("lms"), {"node2"})))
             .empty());
+}
+
+TEST(QdeviceRules, KeepLmsWhileAMemberIsOffline) {
+    const std::string two = with_member(make_configuration(cluster()), second()).value();
+    const std::string three = with_member(two, node3_to_add()).value();
+    ClusterState host = member(with_device(three, {"10.0.0.9", "lms", 2}).value());
+    host.qdevice_votes = true;
+    const NewMember fourth{"node4", {}, 0, {{0, {"10.0.0.4"}}}};
+    for (const Plan& plan : {plan_addnode(host, fourth), plan_qdevice_remove(host)}) {
+        const std::vector<Problem> found = validate(host, plan);
+        ASSERT_EQ(found.size(), 1U);
+        EXPECT_EQ(found[0].name, "apart");
+        EXPECT_THAT(found[0].text, testing::HasSubstr("give node3 a separate quorum"));
+    }
+    EXPECT_TRUE(validate(host, plan_delnode(host, {"node3"})).empty());
+
+    JoinContact contact = qdevice_peer(host);
+    contact.info.suspends_qdevice = contact.info.qdevice_votes = true;
+    contact.info.connected = {"node1", "node2"};
+    const ClusterState alone = host_alone("node4", "10.0.0.4");
+    const std::vector<Problem> found = validate(
+        joining_state(alone, contact), plan_join(alone, contact, {"node4", {}, 1, fourth.links}));
+    ASSERT_EQ(found.size(), 1U);
+    EXPECT_EQ(found[0].name, "") << "--allow does not reach the member";
+
+    set_online(host, {"node1", "node2", "node3"});
+    EXPECT_TRUE(validate(host, plan_qdevice_remove(host)).empty());
 }
 
 TEST(QdeviceRules, AllowRecovery) {
