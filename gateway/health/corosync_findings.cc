@@ -117,7 +117,8 @@ void check_reload(const responses::Cluster& cluster, const responses::CorosyncCo
             "Find the reason with `journalctl -u corosync`. If the file is wrong, do not "
             "restart corosync; return to the running version with `cfsgate doctor --fix`. If "
             "it changes what corosync cannot reload, such as a link's addresses, stop HA "
-            "and restart corosync on all nodes. Otherwise run `corosync-cfgtool -R`");
+            "and restart corosync on all nodes. Otherwise: " +
+                reload_remedy(cluster));
     }
     if (conf == nullptr || cluster.config_version == 0) return;
     if (!conf->cluster_name.empty() && conf->cluster_name != cluster.name) {

@@ -74,6 +74,9 @@ TEST_F(ClusterProblemsTest, AdvisesAReloadOnlyIfAllMembersAreOnline) {
     cluster.nodes[1].online = false;
     EXPECT_FALSE(reports("corosync-cfgtool -R"));
     EXPECT_TRUE(reports("Start n2 or repair the network first"));
+    cluster.reload_rejected = true;
+    EXPECT_FALSE(reports("corosync-cfgtool -R"));
+    EXPECT_TRUE(reports("Start n2 or repair the network first"));
 }
 
 TEST_F(ClusterProblemsTest, ReportsADiscardedVersionUntilCorosyncHasReloaded) {
