@@ -217,8 +217,8 @@ set(CPACK_DEBIAN_CFSGATE_PACKAGE_SECTION admin)
 set(CPACK_DEBIAN_CFSGATE_PACKAGE_SHLIBDEPS ON)
 # The daemon is root and mounts by itself; so no fusermount.
 set(CPACK_DEBIAN_CFSGATE_PACKAGE_DEPENDS "mount, passwd")
-set(CPACK_DEBIAN_CFSGATE_PACKAGE_RECOMMENDS "corosync, libcurl4, systemd")
-set(CPACK_DEBIAN_CFSGATE_PACKAGE_SUGGESTS "cfsgate-pmxcfs, git, netbase, nfs-common, rpcbind")
+set(CPACK_DEBIAN_CFSGATE_PACKAGE_RECOMMENDS "corosync, libcurl4, netbase, systemd")
+set(CPACK_DEBIAN_CFSGATE_PACKAGE_SUGGESTS "cfsgate-pmxcfs, git, nfs-common, rpcbind")
 set(CPACK_COMPONENT_CFSGATE_DESCRIPTION
 "replicated configuration file system
 cfsgate is an independent implementation of pmxcfs, the Proxmox VE cluster
