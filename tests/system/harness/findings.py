@@ -37,7 +37,7 @@ def _matching(listed, name, about):
 
 def reported_damage(place):
     """The notices for which power cuts, restarts and the supported Proxmox VE are no cause."""
-    kinds = {notice["kind"] for notice in place.status().get("notices", [])}
+    kinds = {notice["kind"] for notice in place.status()["notices"]}
     return kinds & {"history-gap", "repeated-crashes", "feature-unsupported"}
 
 
