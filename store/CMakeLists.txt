@@ -96,7 +96,6 @@ add_library(cfsgate_store STATIC
   files/catalog.cc
   files/directory_lock.cc
   files/disk_space.cc
-  files/exchange.cc
   files/file_io.cc
   files/file_sum.cc
   files/journal.cc
@@ -105,14 +104,9 @@ add_library(cfsgate_store STATIC
   files/journal_tail.cc
   files/layout.cc
   files/lineage_copy.cc
-  files/new_store.cc
-  files/notices.cc
-  files/orphaned_lock.cc
-  files/own_files.cc
   files/segment.cc
   files/snapshot.cc
   files/snapshot_list.cc
-  files/space_probe.cc
   files/state_file.cc
   history/age_limit.cc
   history/change_feed.cc
@@ -120,8 +114,6 @@ add_library(cfsgate_store STATIC
   history/notes.cc
   history/past_state.cc
   history/past_tree.cc
-  history/purge.cc
-  history/purged.cc
   history/removal_guard.cc
   history/replaced_file.cc
   history/saves/condense.cc
@@ -143,16 +135,12 @@ add_library(cfsgate_store STATIC
   history/snapshots.cc
   history/time_lookup.cc
   history/time_search.cc
-  history/undo_command.cc
   live/checkpoints.cc
-  live/copy_store.cc
-  live/create.cc
   live/live_saves.cc
   live/live_state.cc
   live/live_tree.cc
   live/past.cc
   live/recovery.cc
-  live/small_disk.cc
   live/start.cc
   live/tree_watch.cc
   lmdb/environment.cc
@@ -162,22 +150,9 @@ add_library(cfsgate_store STATIC
   lmdb/readers.cc
   lmdb/scrub.cc
   lmdb/transaction.cc
-  recovery/deletion.cc
   recovery/journal_survey.cc
-  recovery/leftover_plan.cc
-  recovery/leftovers.cc
-  recovery/plan.cc
   recovery/rebuild.cc
-  recovery/survey.cc
-  recovery/unpack_survey.cc
-  rescue/backup.cc
   rescue/checker.cc
-  rescue/ha_locks.cc
-  rescue/mending.cc
-  rescue/recover.cc
-  rescue/repair.cc
-  rescue/salvage.cc
-  rescue/tree_file_probe.cc
   store.cc
   tree/change_counters.cc
   tree/digest_cache.cc
@@ -190,30 +165,66 @@ add_library(cfsgate_store STATIC
 target_link_libraries(cfsgate_store
   PUBLIC cfsgate_model cfsgate_version PRIVATE cfsgate_pve PkgConfig::LMDB PkgConfig::ZSTD)
 
+# Its sources that run rarely, and wait for the disk.
+add_library(cfsgate_store_cold STATIC
+  files/exchange.cc
+  files/new_store.cc
+  files/notices.cc
+  files/orphaned_lock.cc
+  files/own_files.cc
+  files/space_probe.cc
+  history/purge.cc
+  history/purged.cc
+  history/undo_command.cc
+  live/copy_store.cc
+  live/create.cc
+  live/small_disk.cc
+  recovery/deletion.cc
+  recovery/leftover_plan.cc
+  recovery/leftovers.cc
+  recovery/plan.cc
+  recovery/survey.cc
+  recovery/unpack_survey.cc
+  rescue/backup.cc
+  rescue/ha_locks.cc
+  rescue/mending.cc
+  rescue/recover.cc
+  rescue/repair.cc
+  rescue/salvage.cc
+  rescue/tree_file_probe.cc)
+target_link_libraries(cfsgate_store_cold PRIVATE cfsgate_store PkgConfig::LMDB PkgConfig::ZSTD)
+target_link_libraries(cfsgate_store PRIVATE cfsgate_store_cold)
+
 # Proxmox VE's file formats, guests and storages. No I/O.
 add_library(cfsgate_pve STATIC
-  pve/ceph_config.cc
-  pve/datacenter.cc
   pve/export_filter.cc
   pve/file_table.cc
-  pve/firewall.cc
   pve/guest_comparison.cc
   pve/guest_config.cc
-  pve/guest_import.cc
   pve/guest_progress.cc
-  pve/guest_recovery.cc
   pve/guest_resources.cc
   pve/ha_config.cc
+  pve/property_string.cc
+  pve/section_config.cc
+  pve/text.cc)
+target_link_libraries(cfsgate_pve PUBLIC cfsgate_model PRIVATE nlohmann_json::nlohmann_json)
+
+# Its sources that do not run for each save or guest.
+add_library(cfsgate_pve_cold STATIC
+  pve/ceph_config.cc
+  pve/datacenter.cc
+  pve/firewall.cc
+  pve/guest_import.cc
+  pve/guest_recovery.cc
   pve/hosts_file.cc
   pve/json_references.cc
   pve/node_removal.cc
-  pve/property_string.cc
   pve/references.cc
   pve/second_factors.cc
-  pve/section_config.cc
   pve/storage_config.cc
-  pve/text.cc
   pve/used_guest_ids.cc
   pve/user_config.cc
   pve/vzdump_cron.cc)
-target_link_libraries(cfsgate_pve PUBLIC cfsgate_model PRIVATE nlohmann_json::nlohmann_json)
+target_link_libraries(cfsgate_pve_cold PRIVATE cfsgate_pve nlohmann_json::nlohmann_json)
+target_link_libraries(cfsgate_pve PRIVATE cfsgate_pve_cold)
+cfsgate_cold_code(cfsgate_store_cold cfsgate_pve_cold)
