@@ -116,6 +116,7 @@ def measure(options):
                     time.sleep(saves.PAUSE_SECONDS)
                     figures[f"{row}, ms"][name] += ask(
                         line.replace("nfs", "fuse") if name == rings.PMXCFS else line)
+        time.sleep(SECONDS_AFTER_SAVE)  # so that the order of the last saves does not count
         for name, ask in members:
             for row, size in memory_rows(nodes[name], ask):
                 figures[row][name].append(size)
