@@ -28,42 +28,36 @@ std::vector<std::string> disconnected_members(const ClusterState& state) {
     return names;
 }
 
+std::string offline_cure(const std::vector<std::string>& offline) {
+    return "start " + joined(offline) +
+           ", or remove all permanently lost nodes in one command on a member: cfsgate cluster "
+           "remove " +
+           joined(offline, " ");
+}
+
 Problem quorum_problem(const ClusterState& start, const ClusterState& failed,
                        const std::string& when) {
     const VoteCount count = count_votes(failed);
     const std::vector<std::string> offline = disconnected_members(start);
-    std::string cure = "check the votes with 'cfsgate status'";
-    if (!offline.empty()) {
-        cure = "start " + joined(offline) +
-               ", or remove all permanently lost nodes in one command on a member: cfsgate cluster "
-               "remove " +
-               joined(offline, " ");
-    }
     return {"",
             "the cluster would lose quorum, with " + std::to_string(count.present) + " of " +
                 std::to_string(count.expected) + " votes, " + when,
-            cure};
+            offline.empty() ? "check the votes with 'cfsgate status'" : offline_cure(offline)};
 }
 
 /// A member that is off keeps the QDevice in its own corosync.conf. Once the others have left the
 /// QNetd server, lms gives that member a quorum of its own.
-std::optional<Problem> lms_problem(const ClusterState& start, const ClusterState& after,
-                                   const Action& action) {
+std::optional<Problem> lms_problem(const ClusterState& start, const ClusterState& after) {
     if (!has_lms_qdevice(start.configuration.value_or("")) || !after.configuration ||
         has_qdevice(*after.configuration)) {
         return {};
     }
     const std::vector<std::string> offline = disconnected_members(start);
     if (offline.empty()) return {};
-    Problem problem{"apart",
-                    "this needs a configuration without the QDevice, whose votes could then give " +
-                        joined(offline) + " a separate quorum",
-                    "start " + joined(offline) + " first, or remove permanently lost nodes"};
-    if (action.is<AddMember>()) {
-        problem.name.clear();  // the member's own command would refuse
-        problem.cure += ", or remove the QDevice on a member: cfsgate cluster qdevice-remove";
-    }
-    return problem;
+    return Problem{"",
+                   "this needs a configuration without the QDevice, whose votes could then give " +
+                       joined(offline) + " a separate quorum",
+                   offline_cure(offline)};
 }
 
 /// Follows the plan and each of its rollbacks through the model.
@@ -122,8 +116,7 @@ private:
         }
         ClusterState after = apply(before, action);
         check_quorum(after, action, direction);
-        if (!lms_ && after.configuration != before.configuration)
-            lms_ = lms_problem(start_, after, action);
+        if (!lms_ && after.configuration != before.configuration) lms_ = lms_problem(start_, after);
         if (!qdevice_ && after.configuration != before.configuration) {
             // A rollback may return to votes that already broke the rule.
             const ClusterState& accepted = direction == Direction::Back ? start_ : before;
