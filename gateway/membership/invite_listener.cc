@@ -98,6 +98,7 @@ DirectoryWorker::Next InviteListener::look() {
         return {kBetweenLooks, kWithoutInvitation};
     }
     if (!process_ && Clock::now() >= next_start_) {
+        if (certificate_ != *certificate) last_errors_.clear();  // a joining node has got its own
         certificate_ = *certificate;
         start();
     }
@@ -157,9 +158,8 @@ void InviteListener::note_end(int exit_code) {
     std::string errors = read_whole(process_->errors);
     if (errors.empty()) errors = "exited with status " + std::to_string(exit_code);
     if (errors != last_errors_) {
-        log_->error(
-            "join listener failed: {}: {}; hosts cannot join through this node until it restarts",
-            options_.program, errors);
+        log_->warn("join listener failed: {}: {}; retrying while a join token is valid",
+                   options_.program, errors);
     }
     last_errors_ = std::move(errors);
     process_.reset();
