@@ -2,7 +2,8 @@ find_package(GTest REQUIRED)
 include(${PROJECT_SOURCE_DIR}/cmake/tests.cmake)
 # In every preset, because no installation depends on this code.
 add_compile_options(-Werror)
-add_custom_target(unit_tests)
+add_custom_target(default_unit_tests)
+add_custom_target(unit_tests DEPENDS default_unit_tests)
 add_subdirectory(support)
 add_subdirectory(unit)
 if(NOT CFSGATE_ALL_TESTS)
@@ -65,7 +66,10 @@ cfsgate_background_job(check.lint_python check 100000 "${lint} --part python")
 set_property(TEST check.lint_python PROPERTY RESOURCE_LOCK python_linters)
 cfsgate_tier(ci check.lint check.lint_python)
 cfsgate_background_job(build.unit build 20000000
+  "exec '${CMAKE_COMMAND}' --build '${PROJECT_BINARY_DIR}' --target default_unit_tests")
+cfsgate_background_job(build.slow_unit build 15000000
   "exec '${CMAKE_COMMAND}' --build '${PROJECT_BINARY_DIR}' --target unit_tests")
+cfsgate_tier(ci build.slow_unit)
 if(CFSGATE_SANITIZER_TESTS)
   foreach(preset asan tsan)
     cfsgate_background_job(build.${preset} build 10000000
@@ -74,7 +78,7 @@ if(CFSGATE_SANITIZER_TESTS)
   cfsgate_tier(ci build.asan)
   cfsgate_tier(long build.tsan)
 else()
-  add_dependencies(unit_tests replay)
+  add_dependencies(default_unit_tests replay)
 endif()
 
 # What scripts/test builds before it starts CTest: for the default tier, and also for any other.
