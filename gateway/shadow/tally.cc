@@ -6,7 +6,6 @@
 
 #include "gateway/api/responses.h"
 #include "store/base/files.h"
-#include "store/base/json.h"
 #include "store/base/quoting.h"
 #include "store/files/catalog.h"
 #include "store/model/limits.h"
