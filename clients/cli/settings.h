@@ -38,7 +38,7 @@ inline constexpr Option kNfsPort{
     .file_key = "nfs-port"};
 inline constexpr Option kMailTo{.name = "mail-to",
                                 .value = "ADDRESS",
-                                .help = "recipient, or off; overrides mail-to in cfsgate.conf",
+                                .help = "recipient of mail about problems, or off",
                                 .initial = "root",
                                 .file_key = "mail-to"};
 inline constexpr const char* kMailOff = "off";

@@ -93,7 +93,7 @@ const DeclaredCommand kTryCommand({
         "Run it before a change that could lock you out. Unless cfsgate confirm follows, this node "
         "restores each PATH and deletes files created in it, also after a reboot. Without quorum "
         "the rollback waits. Any node can confirm the trial or roll it back. Guest configurations, "
-        "HA files and corosync.conf are refused.",
+        "HA files and corosync.conf are refused, and so is sdn, except for sdn/firewall.",
     .examples = {"cfsgate try --for 5m firewall", "cfsgate try --rollback"},
     .options = {kTrialDuration, kRollBackNow, kTrialNode},
     .run = run_try,
