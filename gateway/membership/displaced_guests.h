@@ -8,6 +8,30 @@
 // The record is a file in /run, so it outlasts a restart of the daemon and ends with the guests at a
 // reboot. Before such a state transfer, it gets all of this node's guests, so a crash loses none of them.
 // Afterwards, and at the next start, those that are still configured here are dropped.
+//
+// A node can neither renew its HA locks nor become the HA manager, and is therefore fenced, while
+// all of these hold for one guest:
+//
+// - The node has written its HA agent lock on the losing side of a split-brain. A last renewal that
+//   was in flight when it lost its link does not count. Neither does a split-brain that its lineage
+//   cannot prove, as with a pmxcfs node on the winning side.
+// - The guest was running on the node when the following state sync took its configuration away.
+// - It is an HA resource in the state `started`.
+// - It is configured on another node, without the lock `migrate`.
+//
+// The node can always create its agent lock, because HA arms the watchdog only then.
+//
+// The refusal outlasts a restart of the daemon, and ends when the process exits or its
+// configuration returns. It begins one to two seconds after the sync. If the node is the HA manager
+// and runs a round before then, the resource can end in the state `error`.
+//
+// Every other guest that runs without its configuration is only reported; the paused target of a
+// failed migration after a minute. Without KVM, a VM that arrived by migration looks like such a
+// target until the running daemon has seen it configured there.
+//
+// A VM counts as running only if its PID file and its process belong to root, and a container only
+// if root owns its monitor's socket. The latter check needs the kernel module `unix_diag`, which
+// Debian's kernels load on demand.
 #pragma once
 
 #include <cstdint>
