@@ -117,6 +117,12 @@ enum class Section : std::uint8_t {
 };
 // clang-format on
 
+/// Terms with their explanations, which help and the man page show after a command's options.
+struct HelpList {
+    std::string title;
+    std::vector<std::pair<std::string, std::string>> entries = {};
+};
+
 struct Command {
     std::string name;
     std::string alias = {};               ///< a former name, accepted but not shown in help
@@ -136,6 +142,8 @@ struct Command {
     InstanceUse use = {};
     /// Replaces `use` if that option is given. The first match applies.
     std::vector<std::pair<Option, InstanceUse>> use_with = {};
+    /// A function, because the tables of other files may be initialized after the command.
+    HelpList (*help_list)(const Command&) = nullptr;
 };
 
 // --- Options of several commands ---

@@ -36,6 +36,19 @@ std::vector<std::string> usage_lines(const Command& command) {
     return lines;
 }
 
+HelpList help_list_of(const Command& command) {
+    return command.help_list == nullptr ? HelpList{} : command.help_list(command);
+}
+
+std::string format_help_list(const HelpList& list) {
+    constexpr std::size_t kTextColumn = 28;
+    if (list.entries.empty()) return "";
+    std::string text = "\n" + list.title + ":\n";
+    for (const auto& [term, meaning] : list.entries)
+        text += wrap_help(meaning, "  " + term, kTextColumn);
+    return text;
+}
+
 }  // namespace
 
 std::string command_help(const Command& command) {
@@ -49,10 +62,12 @@ std::string command_help(const Command& command) {
     if (!command.examples.empty()) text += "\nExamples:\n";
     for (const std::string& example : command.examples) text += "  " + example + "\n";
     return text + format_options("Options", help_of(command.options)) +
+           format_help_list(help_list_of(command)) +
            format_options("Global options", help_of(global_options(command)));
 }
 
 nlohmann::json command_json(const Command& command, std::string_view section) {
+    const HelpList list = help_list_of(command);
     return {{"name", command.name},
             {"alias", command.alias},
             {"section", section},
@@ -61,6 +76,8 @@ nlohmann::json command_json(const Command& command, std::string_view section) {
             {"summary", command.summary},
             {"description", command.description},
             {"examples", command.examples},
+            {"list_title", list.title},
+            {"list_entries", list.entries},
             {"options", options_to_json<nlohmann::json>(help_of(command.options))},
             {"global_options", options_to_json<nlohmann::json>(help_of(global_options(command)))}};
 }

@@ -9,6 +9,7 @@
 #include "clients/terminal/output.h"
 #include "store/base/display.h"
 #include "store/base/text.h"
+#include "store/pve/export_filter.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -107,6 +108,11 @@ int run_git_export(const Arguments& arguments) {
     return code;
 }
 
+HelpList harmless_keys_help(const Command& /*command*/) {
+    return {"Harmless keys, also in numbered forms such as net0; others are hidden",
+            pve::harmless_keys_by_files()};
+}
+
 }  // namespace
 
 const DeclaredCommand kGitExportCommand({
@@ -126,6 +132,7 @@ const DeclaredCommand kGitExportCommand({
     .run = run_git_export,
     .listed = {Section::Backup, 9},
     .use = {Reach::Daemon, InShadow::Reads},
+    .help_list = harmless_keys_help,
 });
 
 }  // namespace cfsgate::clients

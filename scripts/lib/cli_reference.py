@@ -34,6 +34,8 @@ class Command:
     summary: str
     description: str
     examples: list[str]
+    list_title: str
+    list_entries: list[list[str]]  # each is a term and its explanation
     options: list[Option]
     global_options: list[Option]
 
@@ -113,6 +115,10 @@ def roff_command(command: Command) -> list[str]:
     lines = [".PP", "\n.br\n".join(f"\\fB{roff(usage)}\\fR" for usage in command.usage), ".RS",
              roff(f"{command.summary}. {command.description}".strip())]
     lines += roff_options(command.options)
+    if command.list_entries:
+        lines += [".PP", roff(f"{command.list_title}:")]
+    for term, meaning in command.list_entries:
+        lines += [".TP", f"\\fB{roff(term)}\\fR", roff(meaning)]
     if command.examples:
         lines += [".PP", ".EX", *map(roff, command.examples), ".EE"]
     return lines + [".RE"]

@@ -7,6 +7,7 @@
 #include <array>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <unordered_map>
 #include <unordered_set>
 
@@ -431,6 +432,19 @@ std::string ExportFilter::fill_in(const std::string& path, const std::string& ex
         if (hidden.count(mark) < count) return exported;
     }
     return filled;
+}
+
+std::vector<std::pair<std::string, std::string>> harmless_keys_by_files() {
+    std::vector<std::pair<std::string, std::string>> groups;
+    for (const ListedFiles& listed : kListedFiles) {
+        auto& [files, keys] = groups.emplace_back();
+        for (const std::string& pattern : listed.patterns)
+            files.append(files.empty() ? "" : " ").append(pattern);
+        for (const std::string_view key : std::set(listed.keys.begin(), listed.keys.end())) {
+            if (key != "[" && key != "}") keys.append(keys.empty() ? "" : " ").append(key);
+        }
+    }
+    return groups;
 }
 
 std::string without_hidden_comments(std::string_view content) {

@@ -13,6 +13,7 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace cfsgate::pve {
@@ -34,6 +35,10 @@ struct ExportFilter {
     std::string fill_in(const std::string& path, const std::string& exported,
                         const std::string& live) const;
 };
+
+/// For help: the patterns of each group of files, and its harmless keys in alphabetical order. Both
+/// are separated by spaces.
+std::vector<std::pair<std::string, std::string>> harmless_keys_by_files();
 
 /// A filtered file without the comments and descriptions that are hidden. Other marks remain.
 std::string without_hidden_comments(std::string_view content);

@@ -62,6 +62,23 @@ def test_help_of_a_command():
     assert output("help", "cluster", "join") == output("cluster", "join", "--help")
 
 
+def test_git_export_lists_the_harmless_keys(commands):
+    entries = next(one["list_entries"] for one in commands if one["name"] == "git-export")
+    guest = dict(entries)["nodes/*/qemu-server/*.conf nodes/*/lxc/*.conf"].split()
+    assert guest == sorted(guest) and {"memory", "net", "lxc.idmap"} <= set(guest)
+    assert not {"[", "args", "cipassword", "sshkeys"} & set(guest)
+    assert re.search(r"user.cfg +acl group pool role token user\n", output("help", "git-export"))
+
+
+def test_cluster_commands_list_their_own_preflight_checks(commands):
+    checks = {one["name"]: dict(one["list_entries"]) for one in commands
+              if one["list_title"].startswith("Preflight")}
+    assert all(checks.values())
+    assert list(checks["cluster force-quorum"]) == ["split-brain-risk"]
+    assert "absent" in checks["cluster remove"] and "absent" not in checks["cluster link-remove"]
+    assert re.search(r"\n  clock +the clocks differ", output("help", "cluster", "join"))
+
+
 @pytest.mark.parametrize("typed, hint", [
     ("stauts", "did you mean 'status'?"),
     ("resto", "did you mean 'restore'?"),

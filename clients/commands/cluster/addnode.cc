@@ -38,6 +38,7 @@ const DeclaredCommand kClusterAddNodeCommand({
     .description = "\"cfsgate cluster join\" and \"pvecm add\" run this on an existing member.",
     .options = member_options({kVoteLater}),
     .run = on_this_host<run_cluster_addnode>,
+    .help_list = preflight_help,
 });
 
 }  // namespace cfsgate::clients

@@ -63,6 +63,7 @@ const DeclaredCommand kClusterCreateCommand({
     .options = member_options({kTokenCoefficient, kRestHa}),
     .run = on_this_host<run_cluster_create>,
     .listed = {Section::Membership, 1},
+    .help_list = preflight_help,
 });
 
 }  // namespace cfsgate::clients

@@ -31,6 +31,7 @@ const DeclaredCommand kClusterDelNodeCommand({
     .options = restart_options({kOnlyAddress}),
     .run = on_this_host<run_cluster_delnode>,
     .listed = {Section::Membership, 8},
+    .help_list = preflight_help,
 });
 
 }  // namespace cfsgate::clients

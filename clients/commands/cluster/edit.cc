@@ -87,6 +87,7 @@ const DeclaredCommand kClusterEditCommand({
     .options = restart_options({kEdited}),
     .run = on_this_host<run_cluster_edit>,
     .listed = {Section::Networks, 7},
+    .help_list = preflight_help,
 });
 
 }  // namespace cfsgate::clients

@@ -39,6 +39,7 @@ const DeclaredCommand kClusterForceQuorumCommand({
     .options = change_options({kForcedMinutes, kEndForced}),
     .run = on_this_host<run_force_quorum>,
     .listed = {Section::Quorum, 1},
+    .help_list = preflight_help,
 });
 
 }  // namespace cfsgate::clients

@@ -68,6 +68,7 @@ const DeclaredCommand kGuestsTakeCommand({
     .run = on_this_host<run_guests_take>,
     .listed = {Section::Guests, 1},
     .use = {Reach::Daemon, InShadow::Refused},
+    .help_list = preflight_help,
 });
 
 }  // namespace cfsgate::clients

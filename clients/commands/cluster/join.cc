@@ -264,6 +264,7 @@ const DeclaredCommand kClusterJoinCommand({
     .options = member_options({kWeb, kFingerprint, kKeepGuests, kRenumber, kRestHa}),
     .run = on_this_host<run_cluster_join>,
     .listed = {Section::Membership, 2},
+    .help_list = preflight_help,
 });
 
 }  // namespace cfsgate::clients

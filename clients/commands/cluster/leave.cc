@@ -91,6 +91,7 @@ const DeclaredCommand kClusterLeaveCommand({
     .options = restart_options(),
     .run = on_this_host<run_cluster_leave>,
     .listed = {Section::Membership, 6},
+    .help_list = preflight_help,
 });
 
 const DeclaredCommand kClusterCleanCommand({
@@ -104,6 +105,7 @@ const DeclaredCommand kClusterCleanCommand({
     .options = restart_options(),
     .run = on_this_host<run_cluster_clean>,
     .listed = {Section::Membership, 9},
+    .help_list = preflight_help,
 });
 
 }  // namespace cfsgate::clients

@@ -102,6 +102,7 @@ const DeclaredCommand kClusterLinkAddCommand({
     .options = change_options({kLinkPriority}),
     .run = on_this_host<run_link_add>,
     .listed = {Section::Networks, 3},
+    .help_list = preflight_help,
 });
 
 const DeclaredCommand kClusterLinkRemoveCommand({
@@ -115,6 +116,7 @@ const DeclaredCommand kClusterLinkRemoveCommand({
     .options = change_options(),
     .run = on_this_host<run_link_remove>,
     .listed = {Section::Networks, 6},
+    .help_list = preflight_help,
 });
 
 const DeclaredCommand kClusterLinkPriorityCommand({
@@ -128,6 +130,7 @@ const DeclaredCommand kClusterLinkPriorityCommand({
     .options = change_options(),
     .run = on_this_host<run_link_priority>,
     .listed = {Section::Networks, 5},
+    .help_list = preflight_help,
 });
 
 const DeclaredCommand kClusterLinkAddressCommand({
@@ -141,6 +144,7 @@ const DeclaredCommand kClusterLinkAddressCommand({
     .options = change_options(),
     .run = on_this_host<run_link_address>,
     .listed = {Section::Networks, 4},
+    .help_list = preflight_help,
 });
 
 }  // namespace cfsgate::clients

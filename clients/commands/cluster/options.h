@@ -49,4 +49,7 @@ std::vector<std::string> allowed_problems(const Arguments& arguments);
 /// --link0 to --link7, as read_links() reads them. Errors: those of read_links().
 Result<Links> links_of(const Arguments& arguments);
 
+/// The checks of `command` that kAllow can override.
+HelpList preflight_help(const Command& command);
+
 }  // namespace cfsgate::clients

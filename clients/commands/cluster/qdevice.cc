@@ -55,6 +55,7 @@ const DeclaredCommand kClusterQdeviceSetupCommand({
     .options = change_options(),
     .run = on_this_host<run_qdevice_setup>,
     .listed = {Section::Quorum, 4},
+    .help_list = preflight_help,
 });
 
 const DeclaredCommand kClusterQdeviceRemoveCommand({
@@ -67,6 +68,7 @@ const DeclaredCommand kClusterQdeviceRemoveCommand({
     .options = change_options(),
     .run = on_this_host<run_qdevice_remove>,
     .listed = {Section::Quorum, 6},
+    .help_list = preflight_help,
 });
 
 }  // namespace cfsgate::clients

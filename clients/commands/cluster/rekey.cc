@@ -24,6 +24,7 @@ const DeclaredCommand kClusterRekeyCommand({
     .options = change_options(),
     .run = on_this_host<run_cluster_rekey>,
     .listed = {Section::Keys, 2},
+    .help_list = preflight_help,
 });
 
 }  // namespace cfsgate::clients

@@ -76,6 +76,7 @@ const DeclaredCommand kClusterRemoveCommand({
     .options = change_options({kKeepKeys}),
     .run = on_this_host<run_cluster_remove>,
     .listed = {Section::Membership, 7},
+    .help_list = preflight_help,
 });
 
 }  // namespace cfsgate::clients

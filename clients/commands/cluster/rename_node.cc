@@ -127,6 +127,7 @@ const DeclaredCommand kClusterRenameNodeCommand({
     .options = restart_options(),
     .run = on_this_host<run_cluster_rename_node>,
     .listed = {Section::Membership, 10},
+    .help_list = preflight_help,
 });
 
 }  // namespace cfsgate::clients

@@ -53,6 +53,7 @@ const DeclaredCommand kClusterVotesCommand({
     .options = change_options({kWhenThere}),
     .run = on_this_host<run_cluster_votes>,
     .listed = {Section::Quorum, 3},
+    .help_list = preflight_help,
 });
 
 }  // namespace cfsgate::clients
