@@ -157,9 +157,12 @@ void InviteListener::stop() {
 void InviteListener::note_end(int exit_code) {
     std::string errors = read_whole(process_->errors);
     if (errors.empty()) errors = "exited with status " + std::to_string(exit_code);
-    if (errors != last_errors_) {
-        log_->warn("join listener failed: {}: {}; retrying while a join token is valid",
-                   options_.program, errors);
+    // A joining node receives the token before it has a certificate.
+    if (errors != last_errors_ && certificate_ == Version()) {
+        log_->warn("join listener waits for this node's certificate: {}", errors);
+    } else if (errors != last_errors_) {
+        log_->error("join listener failed: {}: {}; hosts cannot join through this node; retrying",
+                    options_.program, errors);
     }
     last_errors_ = std::move(errors);
     process_.reset();

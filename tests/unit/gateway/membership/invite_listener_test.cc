@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/membership/invite_listener.h"
 
+#include <spdlog/logger.h>
+#include <spdlog/sinks/ringbuffer_sink.h>
 #include <sys/stat.h>
 
 #include <thread>
@@ -8,6 +10,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/support/store_directory.h"
+#include "tests/support/wait_for.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
@@ -92,6 +95,23 @@ TEST_F(InviteListenerTest, AProgramThatEndsIsStartedAgain) {
     const InviteListener listener(*store, {program, "node1", notes, directory.path()},
                                   null_logger());
     EXPECT_TRUE(comes_to("begin\nbegin\n")) << noted();
+}
+
+TEST_F(InviteListenerTest, AFailureIsAnErrorOnceTheNodeHasItsCertificate) {
+    const auto sink = std::make_shared<spdlog::sinks::ringbuffer_sink_mt>(10);
+    sink->set_level(spdlog::level::warn);
+    const auto log = std::make_shared<Log>(std::make_shared<spdlog::logger>("test", sink));
+    test::write_file(program, "#!/bin/sh\nexit 1\n");
+    invite("node4", valid);
+    const InviteListener listener(*store, {program, "node1", notes, directory.path()}, log);
+    test::wait_for([&] { return sink->last_raw().size() == 1; });
+    EXPECT_EQ(sink->last_raw().back().level, spdlog::level::warn);
+
+    test::apply_alone(*store, MakeDirectory{"nodes"});
+    test::apply_alone(*store, MakeDirectory{"nodes/node1"});
+    test::apply_alone(*store, CreateFile{"nodes/node1/pve-ssl.pem"});
+    test::wait_for([&] { return sink->last_raw().size() == 2; });
+    EXPECT_EQ(sink->last_raw().back().level, spdlog::level::err);
 }
 
 }  // namespace
