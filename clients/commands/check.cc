@@ -35,8 +35,8 @@ void print_text(const json& answer) {
     print_line(counted(checked.findings.size(), "finding") + " in " +
                (whole ? "the store" : "the current state of the running daemon") + ": version " +
                std::to_string(checked.version) + ", " + std::to_string(checked.entries) +
-               (checked.entries == 1 ? " entry, " : " entries, ") + counted(checked.bytes, "byte") +
-               ", checksum " + checked.checksum);
+               (checked.entries == 1 ? " entry" : " entries") + " including the root, " +
+               counted(checked.bytes, "byte") + ", checksum " + checked.checksum);
     if (!whole) return;
     const auto count = [&](const char* key, std::string_view noun) {
         return counted(answer.at(key).get<std::uint64_t>(), noun);
