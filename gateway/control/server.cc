@@ -35,6 +35,11 @@ std::optional<pid_t> root_peer(const UniqueFd& socket) {
     return peer.uid == 0 ? std::optional(peer.pid) : std::nullopt;
 }
 
+bool has_hung_up(const UniqueFd& socket) {
+    pollfd entry{socket.get(), 0, 0};
+    return ::poll(&entry, 1, 0) > 0 && (entry.revents & POLLHUP) != 0;
+}
+
 enum class Wait { Ready, TimedOut, Stopped };
 
 /// Waits for `events` on the socket, the deadline or the end of the server.
@@ -142,12 +147,30 @@ void ControlServer::run() {
     }
 }
 
-void ControlServer::reap() {
-    std::erase_if(connections_, [](Connection& connection) {
-        if (!connection.done) return false;
-        connection.thread.join();
-        return true;
-    });
+/// False if the limit is reached. On a busy host, a thread can notice late that its client has left.
+/// Such a connection is awaited, because it is no reason to refuse another.
+bool ControlServer::await_free_slot() {
+    const auto is_ending = [](const Connection& connection) {
+        return connection.phase == Phase::Transferring && has_hung_up(connection.socket);
+    };
+    const MutexLock lock(mutex_);
+    while (true) {
+        std::erase_if(connections_, [](Connection& connection) {
+            if (connection.phase != Phase::Closed) return false;
+            connection.thread.join();
+            return true;
+        });
+        if (connections_.size() < limits_.connections_max) return true;
+        if (std::ranges::none_of(connections_, is_ending)) return false;
+        phase_changed_.wait(mutex_);
+    }
+}
+
+void ControlServer::enter(Connection& connection, Phase phase) {
+    const MutexLock lock(mutex_);
+    if (phase == Phase::Closed) connection.socket.reset();
+    connection.phase = phase;
+    phase_changed_.notify_one();
 }
 
 void ControlServer::accept_one() {
@@ -160,13 +183,12 @@ void ControlServer::accept_one() {
         wait_for(UniqueFd(), 0, stop_event_, Clock::now() + kWithoutDescriptors);
         return;
     }
-    reap();
     if (!root_peer(socket)) {
         ++counters_.refused;
         send(socket, make_response(fail(Errno::NoAccess, "only root can use the control socket")));
         return;
     }
-    if (connections_.size() >= limits_.connections_max) {
+    if (!await_free_slot()) {
         ++counters_.refused;
         send(socket, make_response(fail(Errno::Busy, "too many connections; try again")));
         return;
@@ -177,8 +199,7 @@ void ControlServer::accept_one() {
     const bool started = contain("starting a thread for a control connection", [&] {
         connection.thread = std::thread([this, &connection] {
             contain("serving a control connection", [&] { serve(connection); });
-            connection.socket.reset();  // now, not when the next connection makes us look
-            connection.done = true;
+            enter(connection, Phase::Closed);
         });
     });
     if (started) return;
@@ -220,14 +241,22 @@ bool ControlServer::read_line(const UniqueFd& socket, std::string& buffer, std::
     }
 }
 
-void ControlServer::serve(const Connection& connection) {
+/// False if the response could not be sent.
+bool ControlServer::respond(Connection& connection, std::string_view line) {
+    enter(connection, Phase::Handling);
+    const std::string response = answer_line(line, handler_, stop_.get_token(), counters_);
+    enter(connection, Phase::Transferring);
+    return send(connection.socket, response);
+}
+
+void ControlServer::serve(Connection& connection) {
     ::pthread_setname_np(::pthread_self(), "control peer");
     requester.pid = root_peer(connection.socket).value_or(0);
     std::string buffer;
     std::string line;
     bool open = true;
     while (open && read_line(connection.socket, buffer, line)) {
-        open = send(connection.socket, answer_line(line, handler_, stop_.get_token(), counters_));
+        open = respond(connection, line);
         release_free_memory(log_);
     }
 }

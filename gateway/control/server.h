@@ -3,7 +3,6 @@
 // docs/reference/api.md describes the requests.
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -17,6 +16,7 @@
 #include "gateway/api/responses_frontends.h"
 #include "store/base/json.h"
 #include "store/base/log.h"
+#include "store/base/mutex.h"
 #include "store/base/result.h"
 #include "store/base/unique_fd.h"
 
@@ -61,9 +61,12 @@ public:
     ControlServer& operator=(const ControlServer&) = delete;
 
 private:
+    /// Only a connection that is handling a request can outlast its client for long.
+    enum class Phase : std::uint8_t { Transferring, Handling, Closed };
+    /// Its thread changes `socket` and `phase`, under mutex_.
     struct Connection {
         UniqueFd socket;
-        std::atomic<bool> done{false};
+        Phase phase = Phase::Transferring;
         std::thread thread;
     };
 
@@ -71,8 +74,10 @@ private:
                   ControlCounters& counters, Logger log, UniqueFd listener, UniqueFd stop_event);
     void run();
     void accept_one();
-    void reap();
-    void serve(const Connection& connection);
+    bool await_free_slot() CFSGATE_EXCLUDES(mutex_);
+    void enter(Connection& connection, Phase phase) CFSGATE_EXCLUDES(mutex_);
+    void serve(Connection& connection);
+    bool respond(Connection& connection, std::string_view line);
     bool read_line(const UniqueFd& socket, std::string& buffer, std::string& line);
     bool send(const UniqueFd& socket, std::string_view text) const;
 
@@ -84,6 +89,8 @@ private:
     UniqueFd stop_event_;  // readable once the end was asked for
     std::stop_source stop_;
     ControlCounters& counters_;
+    Mutex mutex_;
+    CondVar phase_changed_;
     std::list<Connection> connections_;  // of thread_ alone
     std::thread thread_;
 };

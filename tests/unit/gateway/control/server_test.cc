@@ -246,20 +246,20 @@ TEST_F(ControlServerTest, AConnectionForWhichNoThreadIsLeftIsToldSoAndHurtsNobod
 }
 
 TEST_F(ControlServerTest, AClosedConnectionMakesRoomAgain) {
-    for (int i = 0; i < 20; ++i) {
+    server.reset();
+    limits.connections_max = 1;
+    start();
+    // The previous connection's thread has often not noticed yet that its client has left.
+    for (int i = 0; i < 1000; ++i) {
         Peer peer(path);
-        // Who is refused may be closed before it has said anything; the answer tells.
-        static_cast<void>(peer.say("{\"command\":\"echo\"}\n"));
-        std::string answer = peer.hear();
-        // The thread of an earlier peer may not have noticed yet that it has gone.
-        while (json::parse(answer).value("code", "") == "Busy") {
-            Peer again(path);
-            ASSERT_TRUE(again.connected());
-            again.say("{\"command\":\"echo\"}\n");
-            answer = again.hear();
-        }
-        EXPECT_EQ(json::parse(answer)["ok"], true);
+        ASSERT_TRUE(peer.say("{\"command\":\"echo\"}\n"));
+        ASSERT_EQ(json::parse(peer.hear())["ok"], true);
     }
+}
+
+TEST_F(ControlServerTest, ARequestCountsTowardTheLimitAfterItsClientHasLeft) {
+    for (int i = 0; i < 3; ++i) ASSERT_TRUE(Peer(path).say("{\"command\":\"wait\"}\n"));
+    EXPECT_EQ(json::parse(Peer(path).hear())["code"], "Busy");
 }
 
 TEST_F(ControlServerTest, TheEndInterruptsARequestAndRemovesTheSocket) {
