@@ -100,7 +100,7 @@ TEST_F(InviteListenerTest, AProgramThatEndsIsStartedAgain) {
 TEST_F(InviteListenerTest, AFailureIsAnErrorOnceTheNodeHasItsCertificate) {
     const auto sink = std::make_shared<spdlog::sinks::ringbuffer_sink_mt>(10);
     sink->set_level(spdlog::level::warn);
-    const auto log = std::make_shared<Log>(std::make_shared<spdlog::logger>("test", sink));
+    const auto log = std::make_shared<cfsgate::Log>(std::make_shared<spdlog::logger>("test", sink));
     test::write_file(program, "#!/bin/sh\nexit 1\n");
     invite("node4", valid);
     const InviteListener listener(*store, {program, "node1", notes, directory.path()}, log);
