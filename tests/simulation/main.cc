@@ -175,6 +175,8 @@ int run_sabotages(const Command& command) {
             !options.plays_story && cfsgate::simulation::needs_changing_majorities(sabotage);
         // A majority never acknowledges the changes that only this rule protects.
         if (sabotage == Sabotage::NoTail) options.ack = Ack::Delivery;
+        // Without divergence, a node rarely has an entry that the leader lacks.
+        if (sabotage == Sabotage::KeepAtTakeover) options.diverges = true;
         if (sabotage == Sabotage::FalseAbility) options.mixed = options.has_old_members = true;
         Totals totals;
         std::string found;

@@ -15,7 +15,7 @@ enum class Sabotage : std::uint8_t {
     ArrivalOrder,       ///< one node applies what had waited in order of arrival, not of count
     DropOneResent,      ///< a driver loses some of the messages that are sent again
     NoResend,           ///< a driver never sends again
-    KeepAtTakeover,     ///< one node does not delete what the leader has not
+    KeepAtTakeover,     ///< nodes keep the entries that the leader lacks
     AnswerBeforeApply,  ///< callers are answered when their change is delivered
     AnswerTwice,        ///< some callers are
     NeverAnswer,        ///< callers of refused changes are forgotten
