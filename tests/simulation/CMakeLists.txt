@@ -39,7 +39,7 @@ cfsgate_simulation(short --histories 50)
 cfsgate_simulation(mixed --histories 50 --mixed)
 # With --ack delivery some twenty are lost in these histories.
 cfsgate_simulation(rotation --histories 300 --ack rotation --lost-max 2)
-cfsgate_simulation(sabotage --histories 300 --from 501 --all-sabotages)
+cfsgate_simulation(sabotage --histories 300 --all-sabotages)
 cfsgate_tier(ci simulation.majority simulation.majorities simulation.slow_disks simulation.strangers
   simulation.auto simulation.delivery simulation.upgrade simulation.stories simulation.late_receiver
   simulation.short simulation.mixed)
