@@ -174,9 +174,13 @@ void Simulation::check_forks() {
 
 /// Older members lose changes silently. A story's referee judges which confirmed saves may lose.
 void Simulation::took_over(std::size_t node, const Takeover& takeover) {
+    const Node& at = nodes_[node];
+    const bool lacks_evidence =
+        takeover.may_lack_epoch ||
+        (takeover.has_no_ancestor && at.process->tree() == at.tree_of_older_member);
     if (on_takeover_) {
         on_takeover_(node, takeover);  // it knows which lineages were lost
-    } else if (takeover.was_only_behind && !takeover.may_lack_epoch && !takeover.reported.empty()) {
+    } else if (takeover.was_only_behind && !lacks_evidence && !takeover.reported.empty()) {
         throw Broken("a false alarm: node " + std::to_string(node + 1) +
                      " was only behind, and reports " + *takeover.reported.begin());
     }

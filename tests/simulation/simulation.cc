@@ -226,6 +226,7 @@ void Simulation::start(std::size_t node) {
     const Conduct old = options_.mixed ? Conduct::AsTheOriginal : Conduct::Careful;
     const bool is_old =
         options_.has_old_members && (options_.files ? node % 2 == 1 : prng_.one_in(others_one_in_));
+    const bool is_upgraded = !is_old && at.conduct != Conduct::Ranked;
     at.conduct = is_old ? old : Conduct::Ranked;
     Process::Setup setup;
     setup.node = node;
@@ -256,6 +257,8 @@ void Simulation::start(std::size_t node) {
     at.process = std::make_unique<Process>(std::move(setup), world, prng_, history_,
                                            *configuration_, values_.get());
     at.durable = at.process->store().journal_status().appended.value();
+    if (is_upgraded && replication::load_lineage(at.directory, at.process->store()))
+        at.tree_of_older_member = at.process->tree();
     if (at.corosync) at.process->put_quorum(notice_for(node));
     if (calm_) at.process->end_faults();
 }

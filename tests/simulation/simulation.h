@@ -99,6 +99,8 @@ private:
         std::uint64_t uptime_ms = 100'000;                  ///< when the process ended
         std::optional<replication::KeptActivity> activity;  ///< as in its run directory
         UniqueFd kept;                                      ///< tree.mdb, as systemd holds it
+        /// A tree that an older member left, and that the lineage from before it still describes.
+        const Step* tree_of_older_member = nullptr;
     };
     struct Caller {
         std::size_t node = 0;
