@@ -54,6 +54,12 @@ def whole(hosts, *links):
     assert len({conf_of(node) for node in hosts.nodes}) == 1
 
 
+def ring_works(hosts):
+    """corosync lists a member until the token is lost, so each one must get a message through first."""
+    return (all(node.cfsgate("sync", check=False).returncode == 0 for node in hosts.nodes)
+            and all(member[1] for member in machines.nodes(hosts[1]).values()))
+
+
 def steps_of(node, words):
     return json.loads(node.cfsgate(*words, "--dry-run", "--json").stdout)["steps"]
 
@@ -131,12 +137,12 @@ def test_a_command_that_was_killed_is_run_again():
         killed(first, "on n2", authority)
         check_certificates(hosts.nodes)
 
-        # In some of these the ring parts for seconds, as the page says.
+        # The reload can partition the ring for seconds, and rekey is refused while a member is offline.
         rekey = ("cluster", "rekey")
         keys = {machines.file_of(node, KEY) for node in hosts.nodes}
         count = len(steps_of(first, rekey))
         for number in range(1, count + 1):
-            killed(first, f"[{number}/", rekey)
+            killed(first, f"[{number}/", rekey, ready=lambda: ring_works(hosts))
             whole(hosts, 0)
             keys |= {machines.file_of(node, KEY) for node in hosts.nodes}
             for node in hosts.nodes:
@@ -173,7 +179,8 @@ def test_a_node_that_was_away_gets_the_change():
             hosts.partition([1, 2], [3])
         remove = ("cluster", "link-remove", "1")
         failed = machines.run_with(first, cut, "apply corosync.conf", *remove)
-        assert "n3 is offline" in failed, failed
+        assert "lost n3. All changes were rolled back." in failed, failed
+        assert "n3 has missed the rollback" in failed, failed
         hosts.heal()
         whole(hosts, 0, 1)
         first.cfsgate(*remove)
