@@ -134,8 +134,6 @@ def test_replace_a_dead_node_by_one_of_the_same_name(lab):
 
 def remove_and_boot_again(lab):
     n1, n2, n3 = three_nodes(lab)
-    # A clean shutdown can be over before a daemon that has just started first polls the links.
-    outcomes.wait_for(lambda: n1.status()["cluster"]["links"], "n1 reports its links")
     n3.power_off()
     outcomes.await_cluster([n1, n2], offline=["n3"])
     for member in (n1, n2):

@@ -57,12 +57,14 @@ def await_cluster(hosts, offline=()):
 
 def await_links_down(host, *dead):
     """The daemon polls corosync's links, so they can appear connected after a node has left."""
-    def connected():
+    def are_down():
         cluster = json.loads(host("cfsgate status --json", check=False))["cluster"]
+        if cluster["links"] is None:  # before the first poll
+            return False
         ids = {node["name"]: node["id"] for node in cluster["nodes"]}
         up = {link["node"] for link in cluster["links"] if link["connected"]}
-        return [other for other in dead if ids[other.name] in up]
-    wait_for(lambda: not connected(), f"{host} has no link to the dead nodes")
+        return not any(ids[other.name] in up for other in dead)
+    wait_for(are_down, f"{host} has no link to the dead nodes")
 
 
 def assert_standalone(host):
