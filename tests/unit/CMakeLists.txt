@@ -240,6 +240,7 @@ cfsgate_test(cluster_sequencer_test PROGRAM replication
 cfsgate_test(gateway_test PROGRAM gateway THREADS
   SOURCES
     gateway/file_system/access_test.cc
+    gateway/file_system/await_test.cc
     gateway/file_system/change_workers_test.cc
     gateway/file_system/deadlines_test.cc
     gateway/file_system/file_system_by_number_test.cc
