@@ -12,6 +12,7 @@ add_library(cfsgate_base STATIC
   base/files.cc
   base/json.cc
   base/json_bytes.cc
+  base/list_files.cc
   base/log.cc
   base/mailbox.cc
   base/memory.cc

@@ -154,9 +154,9 @@ private:
     /// The data beside the tree follows the published tree again.
     void forget() {
         store_.tree_.guests().forget_prepared();
-        if (const auto status = store_.tree_.learn_guests(); !status) {
-            store_.fail_store(status.error().detail);
-        }
+        const Status status =
+            contain("rebuilding the guest list", [this] { return store_.tree_.learn_guests(); });
+        if (!status) store_.fail_store(status.error().detail);
     }
 
     void remember_removal(const Operation& operation, InodeNumber inode, std::string_view note) {

@@ -25,6 +25,7 @@
 #include "store/base/display.h"
 #include "store/base/files.h"
 #include "store/base/last_backup.h"
+#include "store/base/list_files.h"
 #include "store/base/process.h"
 #include "store/base/text.h"
 #include "store/files/file_io.h"
@@ -69,7 +70,7 @@ bool is_time_name(std::string_view text) {
 /// Those whose names begin so, the oldest first.
 Result<std::vector<std::string>> backups_in(const std::string& directory,
                                             const std::string& begin) {
-    std::vector<std::string> names = CFSGATE_TRY(store::list_files(directory, begin));
+    std::vector<std::string> names = CFSGATE_TRY(list_files(directory, begin));
     std::erase_if(names, [&](const std::string& name) {
         const std::string_view rest = std::string_view(name).substr(begin.size());
         return !rest.ends_with(kEnding) ||
@@ -80,7 +81,7 @@ Result<std::vector<std::string>> backups_in(const std::string& directory,
 
 /// Jobs that were killed have left them.
 Status remove_parts(const std::string& directory, const std::string& begin) {
-    for (const std::string& name : CFSGATE_TRY(store::list_files(directory, begin))) {
+    for (const std::string& name : CFSGATE_TRY(list_files(directory, begin))) {
         if (name.find(std::string(kEnding) + ".part-") == std::string::npos) continue;
         CFSGATE_TRY(store::remove_file(directory + "/" + name));
     }

@@ -11,9 +11,9 @@
 #include "store/base/fnv1a.h"
 #include "store/base/json.h"
 #include "store/base/json_bytes.h"
+#include "store/base/list_files.h"
 #include "store/base/numbers.h"
 #include "store/base/quoting.h"
-#include "store/files/file_io.h"
 
 namespace cfsgate::clients::git {
 namespace {
@@ -60,8 +60,7 @@ Status record_outcome(const std::string& control, const std::string& directory, 
 std::vector<responses::FindingRecord> read_outcomes(const std::string& control) {
     auto records = health::read_records(control, "git-");
     const std::string released = control + ".git-exports/";
-    for (const std::string& name :
-         store::list_files(released, "").value_or(std::vector<std::string>())) {
+    for (const std::string& name : list_files(released, "").value_or(std::vector<std::string>())) {
         if (parse_number(name))
             add_released_outcome(released + name, records);  // others are temporary
     }

@@ -10,6 +10,7 @@
 
 #include "store/base/directories.h"
 #include "store/base/files.h"
+#include "store/base/list_files.h"
 #include "store/base/process.h"
 #include "store/base/text.h"
 #include "store/files/file_io.h"
@@ -39,7 +40,7 @@ Result<Repository> Repository::lock(const std::string& directory) {
     CFSGATE_TRY(make_directory(directory, 0700));
     // git runs the hooks and the programs that a repository's configuration names.
     CFSGATE_TRY(check_only_root_writes(directory));
-    if (!CFSGATE_TRY(store::list_files(directory, "")).empty() && !is_export(directory)) {
+    if (!CFSGATE_TRY(list_files(directory, "")).empty() && !is_export(directory)) {
         return fail(Errno::Exists,
                     "it is not empty, and cfsgate did not create it; name a new directory");
     }
@@ -66,7 +67,7 @@ Status Repository::prepare() const {
     const std::string packs = directory_ + "/objects/pack/";
     if (!exists(packs)) return {};
     // A repeated import writes the same pack, and fails if that one is still marked.
-    for (const std::string& name : CFSGATE_TRY(store::list_files(packs, "pack-"))) {
+    for (const std::string& name : CFSGATE_TRY(list_files(packs, "pack-"))) {
         if (name.ends_with(".keep") && CFSGATE_TRY(read_small_file(packs + name)) == "fast-import")
             CFSGATE_TRY(store::remove_file(packs + name));
     }

@@ -16,6 +16,7 @@
 #include "clients/instance/status_client.h"
 #include "store/base/base64.h"
 #include "store/base/files.h"
+#include "store/base/list_files.h"
 #include "store/changeset/listing.h"
 #include "store/files/file_io.h"
 #include "store/model/limits.h"
@@ -62,7 +63,7 @@ Status write_plain_entry(const store::ListedEntry& entry, const std::string& pat
 Status make_empty_directory(const std::string& directory) {
     if (::mkdir(directory.c_str(), 0750) == 0) return {};
     if (errno != EEXIST) return fail_posix(errno, directory);
-    if (CFSGATE_TRY(store::list_files(directory, "")).empty()) return {};
+    if (CFSGATE_TRY(list_files(directory, "")).empty()) return {};
     return fail(Errno::NotEmpty, directory + ": not empty; name a new or empty directory");
 }
 
@@ -183,7 +184,7 @@ Result<PlainFiles> read_plain_files(const std::string& directory,
     while (!waiting.empty()) {
         const auto [parent, number] = std::move(waiting.back());
         waiting.pop_back();
-        for (const std::string& name : CFSGATE_TRY(store::list_files(parent, ""))) {
+        for (const std::string& name : CFSGATE_TRY(list_files(parent, ""))) {
             if (number == kRootInode && contains(kSkippedAtTop, name)) continue;
             const std::string file = parent + "/" + name;
             struct stat info{};

@@ -10,6 +10,7 @@
 #include "clients/terminal/listing.h"
 #include "store/base/bytes.h"
 #include "store/base/files.h"
+#include "store/base/list_files.h"
 #include "store/files/file_io.h"
 #include "store/model/path.h"
 
@@ -51,7 +52,7 @@ public:
         const std::string directory = host_parent(path);
         const std::string prefix =
             path.substr(directory.size() + 1, path.size() - directory.size() - 2);
-        const auto names = store::list_files(search_->root + directory, prefix);
+        const auto names = list_files(search_->root + directory, prefix);
         if (!names) return note(directory, tl::unexpected(names.error()), true);
         for (const std::string& name : *names) {
             note(directory + "/" + name, add(directory + "/" + name, true), true);
@@ -109,7 +110,7 @@ private:
             found_.files.emplace(path, std::move(file));
         }
         if (!found_.files.at(path).is_directory()) return {};
-        for (const std::string& name : CFSGATE_TRY(store::list_files(search_->root + path, ""))) {
+        for (const std::string& name : CFSGATE_TRY(list_files(search_->root + path, ""))) {
             note(path + "/" + name, add(path + "/" + name, false), true);
         }
         return {};

@@ -12,6 +12,7 @@
 #include "store/base/files.h"
 #include "store/base/json.h"
 #include "store/base/json_bytes.h"
+#include "store/base/list_files.h"
 #include "store/files/file_io.h"
 #include "store/history/change_feed.h"
 #include "store/model/limits.h"
@@ -86,7 +87,7 @@ std::vector<MirrorStatus> read_mirror_statuses(const std::string& control) {
     std::vector<MirrorStatus> mirrors;
     const std::string directory = progress_directory(control);
     // The directory exists only if a mirror has run.
-    const auto names = store::list_files(directory, "").value_or(std::vector<std::string>());
+    const auto names = list_files(directory, "").value_or(std::vector<std::string>());
     for (const std::string& name : names) {
         if (!is_valid_name(name)) continue;
         const std::string path = directory + "/" + name;

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "store/base/directories.h"
+#include "store/base/list_files.h"
 #include "store/files/file_io.h"
 #include "store/model/path.h"
 
@@ -40,7 +41,7 @@ Status unlink_any(int directory, const std::string& name, const std::string& sho
 }
 
 Result<std::set<std::string>> list_names(int directory) {
-    const auto names = CFSGATE_TRY(store::list_files(store::descriptor_path(directory), ""));
+    const auto names = CFSGATE_TRY(list_files(store::descriptor_path(directory), ""));
     return std::set<std::string>(names.begin(), names.end());
 }
 

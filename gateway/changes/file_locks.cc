@@ -5,6 +5,7 @@
 #include <ctime>
 #include <thread>
 
+#include "store/base/contain.h"
 #include "store/model/limits.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
@@ -94,6 +95,10 @@ Status FileLocks::renew_if_due() {
                                             static_cast<std::uint32_t>(std::time(nullptr))}));
     }
     return {};
+}
+
+FileLocks::~FileLocks() {
+    contain("releasing file locks", [this] { release(); });
 }
 
 void FileLocks::release() {

@@ -26,7 +26,7 @@ class FileLocks {
 public:
     /// Borrows `writer`.
     explicit FileLocks(TreeWriter& writer) : writer_(writer) {}
-    ~FileLocks() { release(); }
+    ~FileLocks();
     FileLocks(const FileLocks&) = delete;
     FileLocks& operator=(const FileLocks&) = delete;
 

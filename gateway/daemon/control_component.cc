@@ -17,6 +17,7 @@
 #include "gateway/health/host_record.h"
 #include "store/base/build_version.h"
 #include "store/base/contain.h"
+#include "store/base/list_files.h"
 #include "store/model/digest.h"
 
 namespace cfsgate::gateway::daemon {
@@ -36,9 +37,8 @@ bool is_own_program_installed() {
 
 /// Returns 0 if none is left for the count itself.
 std::int64_t count_free_descriptors() {
-    std::error_code error;
-    const std::filesystem::directory_iterator used("/proc/self/fd", error);
-    return error ? 0 : ::getdtablesize() - std::distance(begin(used), end(used));
+    const auto used = list_files("/proc/self/fd", "");
+    return used ? ::getdtablesize() - std::ssize(*used) : 0;
 }
 
 /// None for a daemon that was started by hand, which is in the unit of its caller.

@@ -12,8 +12,8 @@
 
 #include "gateway/net/socket_owner.h"
 #include "store/base/files.h"
+#include "store/base/list_files.h"
 #include "store/base/numbers.h"
-#include "store/files/file_io.h"
 #include "store/pve/text.h"
 
 namespace cfsgate::gateway::daemon {
@@ -61,7 +61,7 @@ bool names_pid_file(const std::string& command_line, const struct stat& file) {
 /// A PID file can outlive its process, and the PID can be reused.
 Status add_running_vms(std::vector<RunningGuest>& running) {
     if (!exists(kQemuRunDirectory)) return {};
-    for (const std::string& name : CFSGATE_TRY(store::list_files(kQemuRunDirectory, ""))) {
+    for (const std::string& name : CFSGATE_TRY(list_files(kQemuRunDirectory, ""))) {
         const auto vmid = leading_number<std::uint32_t>(name, 10, ".pid");
         const std::string file = kQemuRunDirectory + name;
         struct stat info{};

@@ -46,6 +46,7 @@ class ReplyTo {
 public:
     ReplyTo(std::uint32_t xid, Answered send) : xid_(xid), send_(std::move(send)) {}
     ~ReplyTo() {
+        if (given_) return;
         const auto give_up = [this] {
             give({error_reply(xid_, RPC2_SYSTEM_ERR), {}, NFS3ERR_SERVERFAULT});
         };

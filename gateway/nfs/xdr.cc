@@ -7,22 +7,26 @@
 namespace cfsgate::gateway::nfs::detail {
 namespace {
 
-std::string& output(XDR* stream) { return *static_cast<std::string*>(stream->x_private); }
+Output& output(XDR* stream) { return *static_cast<Output*>(stream->x_private); }
+
+bool_t put_bytes(XDR* stream, const char* bytes, u_int size) noexcept {
+    try {
+        output(stream).bytes.append(bytes, size);
+        return TRUE;
+    } catch (...) {
+        output(stream).exception = std::current_exception();
+        return FALSE;
+    }
+}
 
 bool_t put_long(XDR* stream, const long* value) noexcept {
     const auto word = static_cast<std::uint32_t>(*value);
     const char raw[] = {static_cast<char>(word >> 24), static_cast<char>(word >> 16),
                         static_cast<char>(word >> 8), static_cast<char>(word)};
-    output(stream).append(raw, sizeof(raw));
-    return TRUE;
+    return put_bytes(stream, raw, sizeof(raw));
 }
 
-bool_t put_bytes(XDR* stream, const char* bytes, u_int size) noexcept {
-    output(stream).append(bytes, size);
-    return TRUE;
-}
-
-u_int position(XDR* stream) noexcept { return static_cast<u_int>(output(stream).size()); }
+u_int position(XDR* stream) noexcept { return static_cast<u_int>(output(stream).bytes.size()); }
 
 // No encoder asks for these.
 bool_t no_long(XDR*, long*) noexcept { return FALSE; }
@@ -44,7 +48,7 @@ constexpr XDR::xdr_ops kAppending{.x_getlong = no_long,
 
 }  // namespace
 
-XDR appending_stream(std::string& out) {
+XDR appending_stream(Output& out) {
     XDR stream{};
     stream.x_op = XDR_ENCODE;
     stream.x_ops = &kAppending;

@@ -2,6 +2,7 @@
 // Values of the generated protocol types to and from XDR bytes (RFC 4506).
 #pragma once
 
+#include <exception>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -41,8 +42,13 @@ private:
 };
 
 namespace detail {
+struct Output {
+    std::string& bytes;
+    std::exception_ptr exception;  ///< from appending; it must not pass through the C codecs
+};
+
 /// An XDR stream that appends to `out`. It must not outlive it.
-XDR appending_stream(std::string& out);
+XDR appending_stream(Output& out);
 /// A stream that reads `bytes`.
 XDR reading_stream(std::string_view bytes);
 /// A stream that frees.
@@ -54,10 +60,12 @@ XDR freeing_stream();
 template <class T>
 Status append_xdr(const T& value, std::string& out) {
     const std::size_t before = out.size();
-    XDR stream = detail::appending_stream(out);
+    detail::Output output{out, {}};
+    XDR stream = detail::appending_stream(output);
     // The codecs take a pointer to what they could change, as they also decode.
     if (xdr_value(&stream, const_cast<T*>(&value)) != FALSE) return {};
     out.resize(before);
+    if (output.exception) std::rethrow_exception(output.exception);
     return fail(Errno::Invalid, "this value cannot be encoded");
 }
 

@@ -6,6 +6,7 @@
 
 #include "replication/lineage/checked_file.h"
 #include "store/base/bytes.h"
+#include "store/base/list_files.h"
 #include "store/files/file_io.h"
 #include "store/model/digest.h"
 
@@ -53,7 +54,7 @@ Result<Fork> read_fork(const std::string& directory, const std::string& id) {
 
 Result<std::vector<Fork>> list_forks(const std::string& directory) {
     std::vector<Fork> forks;
-    for (const std::string& name : CFSGATE_TRY(store::list_files(directory, kForkPrefix))) {
+    for (const std::string& name : CFSGATE_TRY(list_files(directory, kForkPrefix))) {
         Fork unreadable;
         unreadable.id = name.substr(std::string_view(kForkPrefix).size());
         if (unreadable.id.size() != kForkIdCharacters) continue;  // a temporary file

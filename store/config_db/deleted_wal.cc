@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "store/base/files.h"
+#include "store/base/list_files.h"
 #include "store/base/numbers.h"
 
 namespace cfsgate::store {
@@ -17,13 +18,7 @@ namespace {
 
 /// Empty if the process has exited or belongs to another user.
 std::vector<std::string> names_in_proc(const std::string& directory) {
-    std::vector<std::string> names;
-    std::error_code error;
-    for (std::filesystem::directory_iterator entry(directory, error), end; !error && entry != end;
-         entry.increment(error)) {
-        names.push_back(entry->path().filename());
-    }
-    return names;
+    return list_files(directory, "").value_or(std::vector<std::string>());
 }
 
 /// The mode of a link in /proc/PID/fd is the access mode of the descriptor.

@@ -7,12 +7,17 @@
 #include <cerrno>
 #include <cstdio>
 #include <filesystem>
-#include <system_error>
 
+#include "store/base/contain.h"
 #include "store/base/files.h"
+#include "store/base/list_files.h"
 #include "store/base/unique_fd.h"
 
 namespace cfsgate::store {
+
+NewDatabase::~NewDatabase() {
+    contain("deleting a temporary database", [this] { remove(); });
+}
 
 Status NewDatabase::create() const {
     remove();
@@ -30,16 +35,11 @@ Status NewDatabase::rename_to(const std::string& target) const {
 }
 
 void NewDatabase::remove() const {
-    namespace fs = std::filesystem;
-    const fs::path path(path_);
+    const std::filesystem::path path(path_);
     // A leftover is harmless, and create() reports one that is in its way.
-    std::error_code error;
-    for (fs::directory_iterator at(path.parent_path(), error), end; !error && at != end;
-         at.increment(error)) {
-        if (at->path().filename().string().starts_with(path.filename().string())) {
-            ::unlink(at->path().c_str());
-        }
-    }
+    const auto names = list_files(path.parent_path(), path.filename().string());
+    if (!names) return;
+    for (const std::string& name : *names) ::unlink((path.parent_path() / name).c_str());
 }
 
 Status sync_path(const std::string& path) {

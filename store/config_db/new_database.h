@@ -16,7 +16,7 @@ inline constexpr const char* kNewDatabaseSuffix = ".cfsgate-tmp";
 class NewDatabase {
 public:
     explicit NewDatabase(std::string path) : path_(std::move(path)) {}
-    ~NewDatabase() { remove(); }
+    ~NewDatabase();
     NewDatabase(const NewDatabase&) = delete;
     NewDatabase& operator=(const NewDatabase&) = delete;
     NewDatabase(NewDatabase&&) = delete;

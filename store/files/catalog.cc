@@ -5,8 +5,8 @@
 #include <array>
 #include <cstddef>
 
+#include "store/base/list_files.h"
 #include "store/base/text.h"
-#include "store/files/file_io.h"
 #include "store/files/layout.h"
 
 namespace cfsgate::store {

@@ -12,6 +12,7 @@
 #include <system_error>
 
 #include "store/base/files.h"
+#include "store/base/list_files.h"
 #include "store/files/file_io.h"
 #include "store/files/layout.h"
 #include "store/files/state_file.h"

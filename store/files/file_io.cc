@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/files/file_io.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
@@ -196,18 +195,6 @@ Status write_unlisted_file(const std::string& directory, const std::string& name
 Status replace_file(const std::string& directory, const std::string& name, std::string_view bytes) {
     return make_as(directory + "/" + name + ".tmp", directory, name,
                    [&](int fd, const std::string& path) { return write_all(fd, bytes, 0, path); });
-}
-
-Result<std::vector<std::string>> list_files(const std::string& directory, std::string_view prefix) {
-    const std::unique_ptr<DIR, int (*)(DIR*)> handle(::opendir(directory.c_str()), ::closedir);
-    if (!handle) return fail_posix(errno, directory);
-    std::vector<std::string> names;
-    while (const dirent* entry = ::readdir(handle.get())) {
-        const std::string_view name = entry->d_name;
-        if (name.starts_with(prefix) && name != "." && name != "..") names.emplace_back(name);
-    }
-    std::sort(names.begin(), names.end());
-    return names;
 }
 
 Status remove_file(const std::string& path) {

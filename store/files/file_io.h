@@ -7,7 +7,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "store/base/result.h"
 #include "store/base/unique_fd.h"
@@ -75,8 +74,6 @@ Status write_unlisted_file(const std::string& directory, const std::string& name
                            const std::function<Status(int fd, const std::string& path)>& write);
 /// Temporary file, sync, rename, sync of the directory: the old or the new content, never a mix.
 Status replace_file(const std::string& directory, const std::string& name, std::string_view bytes);
-/// The names in `directory` that start with `prefix`, sorted, without "." and "..".
-Result<std::vector<std::string>> list_files(const std::string& directory, std::string_view prefix);
 /// Not being there is no error.
 Status remove_file(const std::string& path);
 

@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <cstdio>
 
+#include "store/base/list_files.h"
 #include "store/base/text.h"
 #include "store/files/authoritative_marker.h"
 #include "store/files/file_io.h"

@@ -14,6 +14,7 @@
 
 #include "store/base/base64.h"
 #include "store/base/files.h"
+#include "store/base/list_files.h"
 #include "store/base/quoting.h"
 #include "store/files/file_io.h"
 

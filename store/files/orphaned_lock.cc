@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "store/base/files.h"
+#include "store/base/list_files.h"
 #include "store/base/numbers.h"
-#include "store/files/file_io.h"
 
 namespace cfsgate::store {
 namespace {

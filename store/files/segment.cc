@@ -10,6 +10,7 @@
 
 #include "store/base/bytes.h"
 #include "store/base/crc32c.h"
+#include "store/base/list_files.h"
 #include "store/base/numbers.h"
 #include "store/base/text.h"
 

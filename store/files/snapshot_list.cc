@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <tuple>
 
+#include "store/base/list_files.h"
 #include "store/base/numbers.h"
 #include "store/base/text.h"
-#include "store/files/file_io.h"
 #include "store/files/snapshot.h"
 
 namespace cfsgate::store {

@@ -13,6 +13,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "store/base/list_files.h"
 #include "store/change/record.h"
 #include "store/files/file_io.h"
 #include "store/files/journal_reader.h"

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "store/base/list_files.h"
 #include "store/change/record.h"
 #include "store/files/disk_space.h"
 #include "store/files/file_io.h"

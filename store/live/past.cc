@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "store/base/display.h"
+#include "store/base/list_files.h"
 #include "store/base/reading.h"
 #include "store/files/file_io.h"
 #include "store/files/layout.h"

@@ -44,9 +44,12 @@ void StoreImpl::consider(const Error& error) {
     if (journal_->failed() || tree_.environment().is_stuck()) fail_store(why, error.code);
 }
 
-void StoreImpl::fail_store(const std::string& why, Errno cause) {
-    if (!health_.fail(why, cause)) return;
-    log_->critical("store is read-only until the fault is cleared: {}", why);
+void StoreImpl::fail_store(std::string_view why, Errno cause) {
+    std::string reason = "internal error";  // short enough to need no allocation
+    if (!why.empty()) contain("making the store read-only", [&] { reason = why; });
+    if (!health_.fail(std::move(reason), cause)) return;
+    contain("making the store read-only",
+            [&] { log_->critical("store is read-only until the fault is cleared: {}", why); });
     recovery_.wake();
 }
 

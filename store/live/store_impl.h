@@ -96,7 +96,8 @@ private:
 
     /// A change could not be stored; the store may have to refuse more of them.
     void consider(const Error& error);
-    void fail_store(const std::string& why, Errno cause = Errno::InputOutput);
+    /// Does not throw, because it is also the response to a failed allocation.
+    void fail_store(std::string_view why, Errno cause = Errno::InputOutput);
     /// After an error the way back has begun.
     Status need_whole_tree();
     void examine_tree();

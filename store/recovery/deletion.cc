@@ -9,6 +9,7 @@
 #include <optional>
 #include <utility>
 
+#include "store/base/list_files.h"
 #include "store/files/file_io.h"
 #include "store/files/segment.h"
 #include "store/recovery/rebuild.h"

@@ -9,6 +9,7 @@
 #include <ctime>
 #include <utility>
 
+#include "store/base/list_files.h"
 #include "store/files/exchange.h"
 #include "store/files/file_io.h"
 #include "store/files/layout.h"

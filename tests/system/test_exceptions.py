@@ -8,6 +8,7 @@ import contextlib
 import glob
 import mmap
 import os
+import socket
 import struct
 import subprocess
 
@@ -47,8 +48,8 @@ class Thrower:
         self.environment = {"LD_PRELOAD": cfs.program("throw_shim.so"), "THROW_FILE": path}
 
     @contextlib.contextmanager
-    def on(self, thread, every):
-        orders = struct.pack("IIII", 0, MOST, 0, 0)
+    def on(self, thread, every, most=MOST):
+        orders = struct.pack("IIII", 0, most, 0, 0)
         self.memory[:NAME_BYTES + len(orders)] = thread.encode().ljust(NAME_BYTES, b"\0") + orders
         self.memory[NAME_BYTES:NAME_BYTES + 4] = struct.pack("I", every)
         try:
@@ -87,9 +88,12 @@ def use(top, number):
     attempt(os.rmdir, f"{top}/d{number}")
 
 
-def change_at_once(port):
+def change_at_once(port, timeout=5):
     """Two changes in one packet: those of NFS that come alone need no thread of their own."""
-    with contextlib.suppress(OSError, AssertionError), nfs_rpc.as_root(port, timeout=5) as connection:
+    with contextlib.suppress(OSError, AssertionError, nfs_rpc.RpcError), \
+            nfs_rpc.as_root(port, timeout=timeout) as connection:
+        # Close with a reset, or hundreds of calls would leave all reserved ports in TIME_WAIT.
+        connection.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         root = connection.mnt()
         for procedure in ("mkdir", "rmdir"):
             calls = {name: next(connection.xids) for name in ("one", "other")}
@@ -132,6 +136,41 @@ def test_no_exception_in_any_thread_takes_the_tree_away(make_daemon, tmp_path):
                      f"changes are taken again after exceptions in {thread}", 60)
         assert cfs.read(daemon.path("after")) == thread.encode()
     assert hit >= {"fuse-loop", "nfs-loop", "nfs-changes", "control peer"}, hit
+    with findings.shown(daemon, "internal-error"):
+        daemon.restart()
+    daemon.stop()
+    daemon.check()
+
+
+@pytest.mark.seconds(300)
+@pytest.mark.parametrize("thread, step", [
+    ("nfs-changes", 1), ("control peer", 29),
+    pytest.param("nfs-loop", 1, marks=pytest.mark.long),
+    pytest.param("fuse-loop", 1, marks=pytest.mark.long)])
+def test_the_daemon_survives_an_exception_at_each_allocation(make_daemon, tmp_path, thread, step):
+    """A fixed rate rarely hits the few allocations inside a destructor or a C callback."""
+    thrower = Thrower(f"{tmp_path}/orders")
+    daemon = make_daemon(environment=thrower.environment, nfs=True).start()
+    port = int(daemon.status()["nfs"]["addresses"][0].rpartition(":")[2])
+
+    def throws_at(place):
+        with thrower.on(thread, place, most=1):
+            if thread == "control peer":
+                daemon.client("status", check=False)
+            elif thread == "fuse-loop":
+                cfs.in_child(use, daemon.mount, place, seconds=60)
+            else:
+                change_at_once(port, timeout=1)
+        cfs.wait_for(lambda: not daemon.alive() or not cfs.errno_of(cfs.write, daemon.path("after"), b"x"),
+                     f"changes are taken again after allocation {place}", 60)
+        assert daemon.alive(), f"allocation {place} has ended the daemon\n{daemon.log()}"
+        return thrower.thrown()
+
+    # Which thread does the work depends on timing, so one round without an exception is not the end.
+    place = 1
+    while any(throws_at(place) for _ in range(20)):
+        place += step
+    assert place > 10 * step
     with findings.shown(daemon, "internal-error"):
         daemon.restart()
     daemon.stop()

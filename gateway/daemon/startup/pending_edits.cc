@@ -12,6 +12,7 @@
 #include "gateway/changes/config_db_edits.h"
 #include "gateway/daemon/startup/inspection.h"
 #include "replication/lineage/lineage_keeper.h"
+#include "store/base/list_files.h"
 #include "store/config_db/edits.h"
 #include "store/config_db/known_config_db.h"
 #include "store/config_db/leftover_files.h"
@@ -79,7 +80,7 @@ Status queue_edits(const std::string& directory) {
 }
 
 Status abandon_edits(const std::string& directory, Abandon which, const Logger& log) {
-    for (const std::string& name : CFSGATE_TRY(store::list_files(directory, kPendingPrefix))) {
+    for (const std::string& name : CFSGATE_TRY(list_files(directory, kPendingPrefix))) {
         const bool is_own = name.starts_with(CFSGATE_TRY(own_pending_prefix(directory)));
         if (is_own && which == Abandon::OfOtherStores) continue;
         CFSGATE_TRY(set_edits_aside(
@@ -91,7 +92,7 @@ Status abandon_edits(const std::string& directory, Abandon which, const Logger& 
 
 Status abandon_leftover_edits(const std::string& directory, const Logger& log) {
     const std::string prefix = directory + "/";
-    for (const std::string& name : CFSGATE_TRY(store::list_files(directory, kPendingPrefix))) {
+    for (const std::string& name : CFSGATE_TRY(list_files(directory, kPendingPrefix))) {
         if (!store::is_leftover_edits_file(prefix + name)) continue;
         CFSGATE_TRY(set_edits_aside(
             directory, name, "edits-abandoned",
@@ -105,7 +106,7 @@ EditMerger::EditMerger(store::Store& store, std::string directory, Logger log)
 
 Status EditMerger::merge_at_start(bool is_local, const WallClock& clock) {
     CFSGATE_TRY(abandon_edits(directory_, Abandon::OfOtherStores, log_));
-    const auto names = CFSGATE_TRY(store::list_files(directory_, kPendingPrefix));
+    const auto names = CFSGATE_TRY(list_files(directory_, kPendingPrefix));
     if (names.empty()) return {};
     const bool cannot_wait = std::ranges::any_of(names, [this](const std::string& name) {
         return edits_corosync_conf(directory_ + "/" + name);
@@ -156,7 +157,7 @@ void EditMerger::set_obstacle(std::optional<std::string> text) {
 void EditMerger::try_merge(replication::Sequencer& sequencer, Reach reach) {
     const Status merged = [&]() -> Status {
         CFSGATE_TRY(store_.check_files());
-        for (const std::string& name : CFSGATE_TRY(store::list_files(directory_, kPendingPrefix))) {
+        for (const std::string& name : CFSGATE_TRY(list_files(directory_, kPendingPrefix))) {
             CFSGATE_TRY(merge_file(name, sequencer, reach));
         }
         return {};

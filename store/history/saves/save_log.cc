@@ -5,6 +5,7 @@
 #include <unordered_set>
 #include <utility>
 
+#include "store/base/list_files.h"
 #include "store/files/file_io.h"
 #include "store/files/layout.h"
 #include "store/history/past_tree.h"

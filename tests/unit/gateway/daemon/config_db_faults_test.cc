@@ -10,6 +10,7 @@
 
 #include "gateway/daemon/startup/database.h"
 #include "gateway/daemon/startup/open_store.h"
+#include "store/base/list_files.h"
 #include "store/config_db/copy.h"
 #include "store/config_db/known_config_db.h"
 #include "store/config_db/new_database.h"
@@ -211,7 +212,7 @@ TEST_F(ConfigDbFaultTest, AHostWithoutGuestsJoinsWithASnapshotButNoNotice) {
     prepare_join();
     ASSERT_TRUE(open_planned_store(options, null_logger()));
     EXPECT_EQ(notice_kinds(), "");
-    EXPECT_EQ(store::list_files(directory.path(), "named.before-config-db-").value().size(), 1U);
+    EXPECT_EQ(list_files(directory.path(), "named.before-config-db-").value().size(), 1U);
 }
 
 TEST_F(ConfigDbFaultTest, AnInterruptedStartStillJoins) {
