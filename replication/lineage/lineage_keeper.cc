@@ -280,10 +280,13 @@ Result<bool> LineageKeeper::before_takeover(Commit& commit) {
     if (!begin.start.is_mixed &&
         !has_own_saves(record_.lineage, begin.start.inherited.value_or(Lineage())))
         commit.common = finding.kept;
-    // Older members send no lineage, so only a fork shows that their state lacks a change.
+    // Older daemons keep no lineage. If one is a member, or has left this node's state, only a fork
+    // shows that the winning state lacks a change.
+    const Version own_version = CFSGATE_TRY(store_.read())->head().version;
+    const bool lacks_lineage = begin.start.is_mixed || (finding.kept == Version() &&
+                                                        record_.lineage.unrecorded >= own_version);
     const bool has_all = commit.own_index == commit.leader_index ||
-                         (begin.start.is_mixed && finding.paths.empty()) ||
-                         finding.kept >= CFSGATE_TRY(store_.read())->head().version;
+                         (lacks_lineage && finding.paths.empty()) || finding.kept >= own_version;
     if (!has_all) commit.kept = finding.kept;
     if (begin.start.inherited)
         commit.split_since = split_brain_since(record_.lineage, *begin.start.inherited);
