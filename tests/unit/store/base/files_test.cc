@@ -2,6 +2,8 @@
 #include "store/base/files.h"
 
 #include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <atomic>
 #include <filesystem>
@@ -9,6 +11,7 @@
 
 #include <gtest/gtest.h>
 
+#include "store/base/list_files.h"
 #include "tests/support/temp_directory.h"
 
 namespace cfsgate {
@@ -81,6 +84,19 @@ TEST(Files, ReadsNoMoreThanAskedFor) {
     ASSERT_TRUE(write_file_atomically(directory.file("f"), "123456", 0644, Flush::No));
     EXPECT_EQ(read_small_file(directory.file("f"), 4).value(), "1234");
     EXPECT_EQ(read_small_file(directory.file("none")).error().code, Errno::NotFound);
+}
+
+TEST(Files, AListingFailsIfItsDirectoryOpensButCannotBeRead) {
+    const pid_t child = ::fork();
+    ASSERT_GE(child, 0);
+    if (child == 0) ::_exit(0);
+    siginfo_t ended{};
+    ASSERT_EQ(::waitid(P_PID, static_cast<id_t>(child), &ended, WEXITED | WNOWAIT), 0);
+    // A zombie has no network namespace, so getdents() fails.
+    const auto names = list_files("/proc/" + std::to_string(child) + "/net", "");
+    ASSERT_EQ(::waitpid(child, nullptr, 0), child);
+    ASSERT_FALSE(names);
+    EXPECT_EQ(names.error().code, Errno::Invalid);
 }
 
 }  // namespace
