@@ -39,6 +39,10 @@ void Continuation::keep_removed_files(RemovedFileKeeper* keeper) const {
     files_.open_files_->use(keeper);
 }
 
+void Continuation::expect_open(FileId id) const {
+    if (!to_virtual(id)) files_.open_files_->expect_open(to_inode(id));
+}
+
 void Continuation::restore_removed_file(RemovedFile file) const {
     // The process can have ended before the removal was committed.
     if (files_.attributes(Caller(), file.attributes.id)) return;

@@ -30,6 +30,8 @@ public:
     void restore_displacement(OpenFile& file, bool is_reused) const;
     /// Borrows it: told of removed files that are open. Null: nobody any more.
     void keep_removed_files(RemovedFileKeeper* keeper) const;
+    /// An open of this file may reach the next process, so the keeper gets it if it is removed.
+    void expect_open(FileId id) const;
     /// One that was open. Before its reopen().
     void restore_removed_file(RemovedFile file) const;
 

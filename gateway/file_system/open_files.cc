@@ -17,6 +17,8 @@ constexpr std::size_t kRecentMax = 1024;
 /// Limits for removed files that root does not have open, so that room remains for root's.
 constexpr std::uint64_t kRestrictedBytesMax = 64ULL << 20;
 constexpr std::uint64_t kRestrictedPinsMax = 512;
+/// Limits how many of the keeper's slots can go to files that nobody has open.
+constexpr std::size_t kExpectedMax = 64;
 
 }  // namespace
 
@@ -25,8 +27,26 @@ void OpenFiles::use(RemovedFileKeeper* keeper) {
     keeper_ = keeper;
 }
 
+bool OpenFiles::is_expected(InodeNumber inode) const {
+    return std::ranges::find(expected_, inode) != expected_.end();
+}
+
 void OpenFiles::keep(const Record& record) const {
-    if (keeper_ != nullptr && record.pinned && record.opens > 0) keeper_->keep(*record.pinned);
+    if (keeper_ == nullptr || !record.pinned) return;
+    if (record.opens > 0 || is_expected(to_inode(record.pinned->attributes.id)))
+        keeper_->keep(*record.pinned);
+}
+
+void OpenFiles::expect_open(InodeNumber inode) {
+    MutexLock lock(mutex_);
+    if (is_expected(inode)) return;
+    expected_.push_back(inode);
+    if (const auto found = records_.find(inode); found != records_.end()) keep(found->second);
+    if (expected_.size() <= kExpectedMax) return;
+    const auto oldest = records_.find(expected_.front());
+    expected_.pop_front();
+    if (keeper_ != nullptr && oldest != records_.end() && oldest->second.opens == 0)
+        keeper_->drop(to_file_id(oldest->first));
 }
 
 void OpenFiles::add(InodeNumber inode, bool writes, Opener opener) {

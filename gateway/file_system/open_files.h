@@ -42,6 +42,8 @@ public:
     void add(InodeNumber inode, bool writes, Opener opener = Opener::Root) CFSGATE_EXCLUDES(mutex_);
     void remove(InodeNumber inode, bool writes, Opener opener = Opener::Root)
         CFSGATE_EXCLUDES(mutex_);
+    /// Until many other opens have been announced, the keeper treats this file as open.
+    void expect_open(InodeNumber inode) CFSGATE_EXCLUDES(mutex_);
     bool has_restricted_opener(InodeNumber inode) const CFSGATE_EXCLUDES(mutex_);
     bool has_writer(InodeNumber inode) const CFSGATE_EXCLUDES(mutex_);
 
@@ -83,12 +85,14 @@ private:
         bool recent = false;  ///< in recent_: stays even if nobody has it open
     };
     void drop_pin(Record& record) CFSGATE_REQUIRES(mutex_);
+    bool is_expected(InodeNumber inode) const CFSGATE_REQUIRES(mutex_);
     void keep(const Record& record) const CFSGATE_REQUIRES(mutex_);
 
     mutable Mutex mutex_;
     RemovedFileKeeper* keeper_ CFSGATE_GUARDED_BY(mutex_) = nullptr;
     std::map<InodeNumber, Record> records_ CFSGATE_GUARDED_BY(mutex_);
     std::vector<InodeNumber> unsettled_ CFSGATE_GUARDED_BY(mutex_);
+    std::deque<InodeNumber> expected_ CFSGATE_GUARDED_BY(mutex_);  ///< oldest first
     struct Recent {
         InodeNumber inode;
         std::uint64_t bytes = 0;

@@ -3,6 +3,8 @@
 
 #include <fcntl.h>
 
+#include "gateway/file_system/continuation.h"
+
 namespace cfsgate::gateway::fuse {
 namespace {
 
@@ -61,6 +63,8 @@ fuse_entry_param introduce(MountAdapter& adapter, const Attributes& attributes,
         attributes.kind == FileKind::File && (thread == 0 || adapter.retries.of(thread));
     const auto [node, generation] = adapter.nodes.introduce(attributes, name, as_of, is_uncached);
     if (is_uncached) adapter.retries.looked_up(thread, node);
+    // The kernel makes no third try, so the file must outlast its removal and a handover.
+    if (is_uncached && thread != 0) Continuation(adapter.files).expect_open(attributes.id);
     adapter.cache.told(node, attributes);
     fuse_entry_param entry{};
     entry.ino = node.value();

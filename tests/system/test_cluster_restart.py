@@ -338,3 +338,33 @@ def test_resent_calls_fail_if_nobody_can_confirm_their_changes(ring, lacks):
 
     n1.start_service()
     assert calls.results() == all_calls(errno.EIO)
+
+
+# --- Opens in flight ---
+
+REPEATER = """import os
+os.chdir('/etc/pve')
+os.nice({nice})
+while not os.path.exists('done'):
+    {call}"""
+
+
+def test_files_that_other_nodes_keep_replacing_open_during_handovers(ring):
+    """The kernel tries an open twice, and a handover can fall between a slow caller's tries."""
+    n1, n2, n3 = ring.nodes
+    callers = []
+    for number in range(8):
+        path = f"{number}/shared"
+        os.mkdir(f"{n1.tree}/{number}")
+        save(n1, path, "first")
+        n2.exec(cfs.program("cfsgate"), "sync", check=True)
+        replace = f"os.mknod('{path}.tmp'); os.rename('{path}.tmp', '{path}')"
+        read = f"open('{path}').close()"
+        callers += [n2.spawn("python3", "-c", REPEATER.format(nice=0, call=replace)),
+                    n1.spawn("python3", "-c", REPEATER.format(nice=19, call=read))]
+    for _ in range(30):
+        n1.suspend_service()
+        n1.start_service()
+        await_group(n1, n2, n3)
+    save(n2, "done", "")
+    assert not any(caller.wait(60) for caller in callers), n1.log("spawn") + n2.log("spawn")

@@ -24,6 +24,13 @@ protected:
         adapter.reset();
         adapter = std::make_unique<MountAdapter>(*files, connection, null_logger());
     }
+    /// Only the store and the mount's memory survive.
+    void restart() {
+        adapter.reset();
+        start();
+        hand_over();
+        adapter->restore();
+    }
     fuse_entry_param entry_of_name(const std::string& name, pid_t thread = kThread,
                                    KernelNode parent = kRootNode) {
         const Attributes found =
@@ -97,6 +104,24 @@ TEST_F(TargetsTest, TheSecondOpenGetsWhatItsLookUpFoundAlsoAcrossHandovers) {
     hand_over();
     EXPECT_EQ(open(KernelNode(entry.ino)), found);
     EXPECT_EQ(open(KernelNode(entry.ino)), std::nullopt) << "the retry has ended";
+}
+
+TEST_F(TargetsTest, TheNextProcessCanOpenAReplacedFileThatARetryHasFound) {
+    for (const bool is_replaced_first : {false, true}) {
+        SCOPED_TRACE(is_replaced_first);
+        save("f");
+        const KernelNode outdated = look_up("f");
+        save("f");
+        ASSERT_EQ(open(outdated), std::nullopt);
+        const Attributes found = take(files->lookup(root, kRootId, "f"));
+        const Sequence as_of = files->numbers().now();
+        if (is_replaced_first) save("f");
+        const KernelNode node(introduce(*adapter, found, {kRootNode, "f"}, kThread, as_of).ino);
+        if (!is_replaced_first) save("f");
+        restart();
+        ASSERT_EQ(open(node), found.id);
+        EXPECT_EQ(code_of(files->open(root, found.id, {.read = true, .even_removed = true})), kOk);
+    }
 }
 
 TEST_F(TargetsTest, ARetryThatFindsNothingEnds) {
