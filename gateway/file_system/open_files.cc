@@ -127,6 +127,18 @@ void OpenFiles::settle() {
         found->second.recent = true;
     }
     unsettled_.clear();
+    trim_recent();
+}
+
+void OpenFiles::resize_recent(InodeNumber inode, std::uint64_t bytes) {
+    const auto entry = std::ranges::find(recent_.rbegin(), recent_.rend(), inode, &Recent::inode);
+    if (entry == recent_.rend()) return;
+    recent_bytes_ -= std::exchange(entry->bytes, bytes);
+    recent_bytes_ += bytes;
+    trim_recent();
+}
+
+void OpenFiles::trim_recent() {
     while (recent_.size() > kRecentMax || recent_bytes_ > kRecentBytesMax) {
         const Recent oldest = recent_.front();
         recent_.pop_front();
@@ -220,6 +232,7 @@ Result<std::uint32_t> OpenFiles::write(InodeNumber inode, const WriteFile& write
     pinned_bytes_ += content.size();
     if (end > limits::kFileBytesMax) return fail(Errno::FileTooBig);
     keep(found->second);
+    if (found->second.recent) resize_recent(inode, content.size());
     return static_cast<std::uint32_t>(write.data.size());
 }
 

@@ -87,6 +87,9 @@ private:
     void drop_pin(Record& record) CFSGATE_REQUIRES(mutex_);
     bool is_expected(InodeNumber inode) const CFSGATE_REQUIRES(mutex_);
     void keep(const Record& record) const CFSGATE_REQUIRES(mutex_);
+    /// These two can erase the record of any file that nobody has open.
+    void resize_recent(InodeNumber inode, std::uint64_t bytes) CFSGATE_REQUIRES(mutex_);
+    void trim_recent() CFSGATE_REQUIRES(mutex_);
 
     mutable Mutex mutex_;
     RemovedFileKeeper* keeper_ CFSGATE_GUARDED_BY(mutex_) = nullptr;

@@ -67,6 +67,21 @@ TEST(OpenFilesTest, OfRemovedFilesThatNobodyHasOnlyTheLatestStay) {
     EXPECT_FALSE(files.attributes(held));
 }
 
+TEST(OpenFilesTest, FilesThatGrowAfterTheirRemovalAreNotKeptBeyondTheLimitOnceClosed) {
+    OpenFiles files;
+    const WriteFile whole = write_of(0, std::string(limits::kFileBytesMax, 'x'));
+    for (std::uint64_t i = 0; i < 300; ++i) {
+        const InodeNumber scratch(100 + i);
+        files.add(scratch, true);
+        files.pin(scratch, pinned(""));
+        files.settle();
+        ASSERT_TRUE(files.write(scratch, whole, {})) << i;
+        EXPECT_EQ(take(files.read(scratch, 0, 1)), "x");
+        files.remove(scratch, true);
+    }
+    EXPECT_LE(files.totals().pinned_bytes, 4U << 20);
+}
+
 TEST(OpenFilesTest, AHandleThatEndsBeforeTheRemovalIsPublishedTakesNothingAway) {
     OpenFiles files;
     files.add(kFile, false);
