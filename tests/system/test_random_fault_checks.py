@@ -126,6 +126,18 @@ def test_a_stop_fails_calls_only_on_its_node_and_until_the_daemon_is_back():
         Excuse.UNMOUNTED, "an open file lost its content or its lock"]
 
 
+def test_an_outdated_input_explains_ebusy_only_for_an_open_of_the_process_that_reads_it():
+    def results(call, read):
+        return found([call, read], {}, **restart(Manner.STOP))
+    call = did("overwrite", result="EBUSY", begin=3)._replace(last_error="open /etc/pve/overwrite")
+    read = did("read", begin=3.5)
+    assert results(call, read) == [Excuse.OUTDATED_INPUT]
+    assert results(call._replace(last_error="close 3"), read) == [FAILED]
+    for other in (read._replace(process="other"), read._replace(interface="nfs"),
+                  read._replace(begin=4.1), read._replace(begin=2.1, end=2.9)):
+        assert results(call, other) == [FAILED]
+
+
 def test_a_restart_of_all_corosyncs_has_only_the_documented_errors():
     calls = [did("share", result=name) for name in ("EACCES", "EBUSY", "EIO", "ENOTCONN")]
     assert found(calls, {}, restarts_all=True) == [Excuse.UNKNOWN_OUTCOME, FAILED]

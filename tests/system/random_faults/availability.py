@@ -37,6 +37,13 @@ def _stop_of(node, expected):
                  if (one.node, one.manner) == (node, Manner.STOP)), None)
 
 
+def _opened_beside_a_read(call, operations):
+    """An outdated input fails the next open for writing of any thread in its process."""
+    return call.last_error.startswith("open ") and any(
+        (one.kind, one.interface, one.process) == ("read", "fuse", call.process)
+        and one.begin < call.end and call.begin < one.end for one in operations)
+
+
 def _limit_of_stop(call, operations, expected):
     """A stopped node serves again from its first acknowledged save after it has joined."""
     stop = _stop_of(call.node, expected)
@@ -46,8 +53,9 @@ def _limit_of_stop(call, operations, expected):
                   and one.is_acknowledged_save and stop.exited < one.begin), default=math.inf)
     if call.begin > served:
         return None
-    # The client reads this file all the time, also before its node has caught up.
-    if (call.kind, call.result) == ("share", "EBUSY") and call.begin > stop.exited:
+    # The client reads the shared file all the time, also before its node has caught up.
+    if call.result == "EBUSY" and call.begin > stop.exited and (
+            call.kind == "share" or _opened_beside_a_read(call, operations)):
         return Excuse.OUTDATED_INPUT
     return Excuse.UNMOUNTED if call.begin < stop.end else None
 
