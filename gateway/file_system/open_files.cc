@@ -39,8 +39,9 @@ void OpenFiles::keep(const Record& record) const {
 
 void OpenFiles::expect_open(InodeNumber inode) {
     MutexLock lock(mutex_);
-    if (is_expected(inode)) return;
+    const bool is_known = std::erase(expected_, inode) > 0;
     expected_.push_back(inode);
+    if (is_known) return;
     if (const auto found = records_.find(inode); found != records_.end()) keep(found->second);
     if (expected_.size() <= kExpectedMax) return;
     const auto oldest = records_.find(expected_.front());

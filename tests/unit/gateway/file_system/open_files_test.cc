@@ -82,6 +82,26 @@ TEST(OpenFilesTest, FilesThatGrowAfterTheirRemovalAreNotKeptBeyondTheLimitOnceCl
     EXPECT_LE(files.totals().pinned_bytes, 4U << 20);
 }
 
+TEST(OpenFilesTest, TheFilesOfTheLatestExpectedOpensAreHandedOver) {
+    struct Keeper : RemovedFileKeeper {
+        void keep(const RemovedFile& /*file*/) override { has_file = true; }
+        void drop(FileId id) override { has_file = has_file && id != to_file_id(kFile); }
+        bool has_file = false;
+    } keeper;
+    OpenFiles files;
+    files.use(&keeper);
+    files.pin(kFile, pinned("content"));
+    files.settle();
+    std::uint64_t other = 100;
+    for (int round = 0; round < 2; ++round) {
+        files.expect_open(kFile);
+        for (int i = 0; i < 63; ++i) files.expect_open(InodeNumber(other++));
+        EXPECT_TRUE(keeper.has_file) << round;
+    }
+    files.expect_open(InodeNumber(other));
+    EXPECT_FALSE(keeper.has_file);
+}
+
 TEST(OpenFilesTest, AHandleThatEndsBeforeTheRemovalIsPublishedTakesNothingAway) {
     OpenFiles files;
     files.add(kFile, false);
