@@ -69,6 +69,12 @@ void OpenFile::overwrite() {
     edits_before_ = edits;
 }
 
+bool OpenFile::replaces_content() const {
+    const InodeNumber number = to_inode(current()->id_);
+    const MutexLock lock(mutex_);
+    return edits_before_ && edits_before_ == counted_in_->edits(number);
+}
+
 OpenFile::WriteKind OpenFile::begin_write() {
     const InodeNumber number = to_inode(current()->id_);
     const MutexLock lock(mutex_);

@@ -67,6 +67,8 @@ public:
     std::shared_ptr<const OpenFile> current() const CFSGATE_EXCLUDES(mutex_);
     /// It was opened with O_TRUNC. The front end still performs the truncation.
     void overwrite() CFSGATE_EXCLUDES(mutex_);
+    /// Whether its next write, if at offset 0, replaces the whole content.
+    bool replaces_content() const CFSGATE_EXCLUDES(mutex_);
 
 private:
     friend class Continuation;

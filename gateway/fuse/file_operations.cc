@@ -279,10 +279,15 @@ void do_write(fuse_req_t request, fuse_ino_t, const char* bytes, std::size_t siz
         at = 0;
     }
     data.append(bytes, size);
-    for (const HandlePtr& other : adapter.held.take_others(handle)) {
-        // A write that begins the file anew does it for both.
-        held ? adapter.held.published(other)
-             : adapter.publish_truncation(other, [](const Status&) {});
+    // An overwrite that has lost its hold overtakes the truncations of others once it is applied.
+    const bool overtakes = !held && at == 0 && !appends && !handle->file->is_virtual() &&
+                           handle->file->replaces_content();
+    if (!overtakes) {
+        for (const HandlePtr& other : adapter.held.take_others(handle)) {
+            // A write that begins the file anew does it for both.
+            held ? adapter.held.published(other)
+                 : adapter.publish_truncation(other, [](const Status&) {});
+        }
     }
     adapter.files.write(*handle->file, at, std::move(data), mode,
                         [&adapter, reply, held, size, handle](Result<std::uint32_t> written) {

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Overwriting a file in place: readers see the old content or the new, and nothing else."""
 import collections
+import concurrent.futures
 import contextlib
 import errno
 import os
@@ -91,6 +92,30 @@ def test_difference_two_writers_never_mix(folder):
         *writers, found = children.results()
         is_late = any(late for _, late in writers)
     assert (found["empty"], found["short"], found["mixed"]) == (0, 0, 0), found
+
+
+def test_an_overwrite_that_another_has_passed_does_not_empty_the_file(daemon, folder):
+    path = f"{folder}/f"
+
+    def changes():
+        """None if the machine was too slow for the daemon to recognize each open."""
+        cfs.write(path, b"the old content")
+        before = daemon.status()["tree"]["version"]
+        start = time.monotonic()
+        slow = os.open(path, os.O_WRONLY | os.O_TRUNC)
+        passing = other_thread.submit(os.open, path, os.O_WRONLY | os.O_TRUNC).result()
+        os.write(passing, b"the first content")
+        os.close(passing)
+        last = other_thread.submit(os.open, path, os.O_WRONLY | os.O_TRUNC).result()
+        in_time = time.monotonic() - start < 0.2
+        os.write(slow, b"the second")
+        os.write(last, b"third")
+        os.close(slow)
+        os.close(last)
+        assert cfs.read(path) == b"third"
+        return daemon.status()["tree"]["version"] - before if in_time else None
+    with concurrent.futures.ThreadPoolExecutor(1) as other_thread:
+        assert cfs.wait_for(changes, "the opens are in time") == 3
 
 
 def first_in_line(thread=0, priority=1):
