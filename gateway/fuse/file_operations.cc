@@ -270,11 +270,14 @@ void do_write(fuse_req_t request, fuse_ino_t, const char* bytes, std::size_t siz
         adapter.cache.wrote(node, change.version);
     };
     mode.path = path_of(adapter, handle);
-    mode.truncate = held;
-    mode.append = appends && !held && !handle->file->is_virtual();
+    // A write that came after the truncation stays, unless this one replaces the content.
+    const bool truncates =
+        held && ((offset == 0 && !appends) || !adapter.held.is_overtaken(handle));
+    mode.truncate = truncates;
+    mode.append = appends && !truncates && !handle->file->is_virtual();
     auto at = static_cast<std::uint64_t>(offset);
-    if (held && appends) at = 0;
-    if (held && at > 0 && at + size <= limits::kFileBytesMax) {
+    if (truncates && appends) at = 0;
+    if (truncates && at > 0 && at + size <= limits::kFileBytesMax) {
         data.assign(at, '\0');  // what was there is gone
         at = 0;
     }
@@ -284,9 +287,9 @@ void do_write(fuse_req_t request, fuse_ino_t, const char* bytes, std::size_t siz
                            handle->file->replaces_content();
     if (!overtakes) {
         for (const HandlePtr& other : adapter.held.take_others(handle)) {
-            // A write that begins the file anew does it for both.
-            held ? adapter.held.published(other)
-                 : adapter.publish_truncation(other, [](const Status&) {});
+            // A write that truncates the file does so for both handles.
+            truncates ? adapter.held.published(other)
+                      : adapter.publish_truncation(other, [](const Status&) {});
         }
     }
     adapter.files.write(*handle->file, at, std::move(data), mode,

@@ -118,6 +118,20 @@ def test_an_overwrite_that_another_has_passed_does_not_empty_the_file(daemon, fo
         assert cfs.wait_for(changes, "the opens are in time") == 3
 
 
+def test_an_overtaken_truncation_does_not_discard_the_overwrite_before_an_append(folder):
+    path = f"{folder}/f"
+    cfs.write(path, b"the old content")
+    slow = os.open(path, os.O_WRONLY | os.O_TRUNC)
+    with concurrent.futures.ThreadPoolExecutor(1) as other_thread:
+        other_thread.submit(cfs.write, path, b"first").result()
+        last = other_thread.submit(os.open, path, os.O_WRONLY | os.O_TRUNC | os.O_APPEND).result()
+        os.write(slow, b"second")
+        os.write(last, b" third")
+        os.close(slow)
+        os.close(last)
+    assert cfs.read(path) == b"second third"
+
+
 def first_in_line(thread=0, priority=1):
     """For a process that must not wait for a busy machine, as far as that can be had."""
     with contextlib.suppress(OSError):
