@@ -20,7 +20,10 @@
 namespace cfsgate::gateway::http {
 namespace {
 
-constexpr unsigned kConnectionsMax = 256;  // the next client waits
+constexpr unsigned kConnectionsMax = 256;
+// With a thread for each connection, libmicrohttpd drops clients at its limit instead of letting
+// them wait. An ended connection counts until its thread has run, so these need room of their own.
+constexpr unsigned kEndingMax = 512;
 // One more ends the longest idle one, so that nobody can keep the others out. The end takes its time, hence the distance.
 constexpr unsigned kIdleFrom = 192;
 
@@ -102,6 +105,14 @@ struct Callbacks {
         contain("finishing an HTTP request", [&] { server.options_.after_answer(); });
     }
 
+    static MHD_Result on_client(void* context, const sockaddr*, socklen_t) {
+        auto& server = *static_cast<Server*>(context);
+        const MutexLock lock(server.mutex_);
+        const auto open = std::ranges::count_if(
+            server.connections_, [](const auto& one) { return !one.second.is_ended; });
+        return std::cmp_less(open, kConnectionsMax) ? MHD_YES : MHD_NO;
+    }
+
     static void on_connection(void* context, MHD_Connection* connection, void**,
                               MHD_ConnectionNotificationCode what) {
         auto& server = *static_cast<Server*>(context);
@@ -160,7 +171,11 @@ Result<std::unique_ptr<Server>> Server::start(Options options, Handler handler) 
     if (!is_path(place)) options.place = CFSGATE_TRY(local_address(socket.get())).to_string();
     std::unique_ptr<Server> server(new Server(std::move(options), std::move(handler)));
     unsigned flags = MHD_USE_AUTO | MHD_USE_INTERNAL_POLLING_THREAD;
-    if (server->options_.handler_waits) flags |= MHD_USE_THREAD_PER_CONNECTION;
+    unsigned limit = kConnectionsMax;
+    if (server->options_.handler_waits) {
+        flags |= MHD_USE_THREAD_PER_CONNECTION;
+        limit += kEndingMax;
+    }
     std::vector<MHD_OptionItem> more;
     if (!server->options_.key.empty()) {
         flags |= MHD_USE_TLS;
@@ -169,11 +184,11 @@ Result<std::unique_ptr<Server>> Server::start(Options options, Handler handler) 
     }
     more.push_back({MHD_OPTION_END, 0, nullptr});
     server->daemon_ = MHD_start_daemon(
-        flags, 0, nullptr, nullptr, &Callbacks::on_request, server.get(), MHD_OPTION_LISTEN_SOCKET,
-        socket.get(), MHD_OPTION_NOTIFY_COMPLETED, &Callbacks::on_end, server.get(),
-        MHD_OPTION_CONNECTION_TIMEOUT, server->options_.silence_seconds_max,
-        MHD_OPTION_CONNECTION_LIMIT, kConnectionsMax, MHD_OPTION_NOTIFY_CONNECTION,
-        &Callbacks::on_connection, server.get(), MHD_OPTION_ARRAY, more.data(), MHD_OPTION_END);
+        flags, 0, &Callbacks::on_client, server.get(), &Callbacks::on_request, server.get(),
+        MHD_OPTION_LISTEN_SOCKET, socket.get(), MHD_OPTION_NOTIFY_COMPLETED, &Callbacks::on_end,
+        server.get(), MHD_OPTION_CONNECTION_TIMEOUT, server->options_.silence_seconds_max,
+        MHD_OPTION_CONNECTION_LIMIT, limit, MHD_OPTION_NOTIFY_CONNECTION, &Callbacks::on_connection,
+        server.get(), MHD_OPTION_ARRAY, more.data(), MHD_OPTION_END);
     if (server->daemon_ == nullptr) {
         return fail(Errno::InputOutput, place + ": cannot start the HTTP server (libmicrohttpd)");
     }

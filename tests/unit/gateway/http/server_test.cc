@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <cstring>
+#include <future>
 #include <thread>
 #include <vector>
 
@@ -156,6 +157,28 @@ TEST(HttpServerTest, NobodyIsKeptOutByIdleConnections) {
         EXPECT_TRUE(ask(server->place(), "GET /a").starts_with("HTTP/1.1 200 ")) << handler_waits;
         EXPECT_EQ(read_all(others.front()), "") << "the longest idle one ends";
     }
+}
+
+TEST(HttpServerTest, AtMost256HandlersRunAtOnce) {
+    constexpr int kMost = 256;
+    std::atomic<int> entered = 0;
+    std::promise<void> release;
+    const std::shared_future<void> released = release.get_future();
+    const auto server =
+        Server::start({.place = "127.0.0.1:0", .handler_waits = true}, [&](const Request& request) {
+            ++entered;
+            if (request.path == "/waits") released.wait();
+            return echo(request);
+        }).value();
+    std::vector<UniqueFd> others;
+    for (int i = 0; i < kMost; ++i) {
+        others.push_back(connect_to(server->place()));
+        send_text(others.back(), "GET /waits HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
+        while (entered <= i) std::this_thread::yield();
+    }
+    EXPECT_EQ(ask(server->place(), "GET /a"), "");
+    release.set_value();
+    EXPECT_TRUE(read_all(others.back()).starts_with("HTTP/1.1 200 "));
 }
 
 TEST(HttpServerTest, ASilentConnectionIsClosedAfterTheTimeThatIsSet) {
