@@ -2,7 +2,7 @@
 """Each check of the random fault test notices its broken promise, and each excuse is narrow."""
 import pytest
 
-from random_faults import checks, faults
+from random_faults import availability, checks, faults
 from random_faults.client import OK, WRONG, Operation, body
 from random_faults.excuses import Excuse
 from random_faults.expected import (Absence, Divergence, Expected, Manner, after_late_daemon,
@@ -127,11 +127,14 @@ def test_a_stop_fails_calls_only_on_its_node_and_until_the_daemon_is_back():
 
 
 def test_an_outdated_input_explains_ebusy_only_for_an_open_of_the_process_that_reads_it():
-    def results(call, read):
-        return found([call, read], {}, **restart(Manner.STOP))
+    def results(call, read, before="b"):
+        stop = Expected(kernel_resends=True, **restart(Manner.STOP))
+        operations = [did("read", before), call, read]
+        return [one.excuse or one.promise for one in availability.findings(operations, stop)]
     call = did("overwrite", result="EBUSY", begin=3)._replace(last_error="open /etc/pve/overwrite")
     read = did("read", begin=3.5)
     assert results(call, read) == [Excuse.OUTDATED_INPUT]
+    assert results(call, read, before=read.token) == [FAILED]
     assert results(call._replace(last_error="close 3"), read) == [FAILED]
     for other in (read._replace(process="other"), read._replace(interface="nfs"),
                   read._replace(begin=4.1), read._replace(begin=2.1, end=2.9)):

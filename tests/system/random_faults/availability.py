@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Checks which calls failed or waited during one fault."""
 import collections
+import itertools
 import math
 
 from random_faults.client import MOUNT, OK, WRONG
@@ -39,9 +40,13 @@ def _stop_of(node, expected):
 
 def _opened_beside_a_read(call, operations):
     """An outdated input fails the next open for writing of any thread in its process."""
+    reads = sorted((one for one in operations if (one.kind, one.interface, one.process, one.result)
+                    == ("read", "fuse", call.process, OK)), key=lambda one: one.begin)
+    # The read beside the call returns the content from before the change or from after it.
     return call.last_error.startswith("open ") and any(
-        (one.kind, one.interface, one.process) == ("read", "fuse", call.process)
-        and one.begin < call.end and call.begin < one.end for one in operations)
+        one.begin < call.end and call.begin < one.end
+        for earlier, later in itertools.pairwise(reads) if earlier.token != later.token
+        for one in (earlier, later))
 
 
 def _limit_of_stop(call, operations, expected):
