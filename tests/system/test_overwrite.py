@@ -118,18 +118,21 @@ def test_an_overwrite_that_another_has_passed_does_not_empty_the_file(daemon, fo
         assert cfs.wait_for(changes, "the opens are in time") == 3
 
 
-def test_an_overtaken_truncation_does_not_discard_the_overwrite_before_an_append(folder):
+@pytest.mark.parametrize(("flags", "offset", "expected"), [
+    (os.O_APPEND, 0, b"second third"), (0, 4, b"seco third")], ids=["append", "offset"])
+def test_an_overtaken_truncation_does_not_discard_the_overwrite_before_a_partial_write(
+        folder, flags, offset, expected):
     path = f"{folder}/f"
     cfs.write(path, b"the old content")
     slow = os.open(path, os.O_WRONLY | os.O_TRUNC)
     with concurrent.futures.ThreadPoolExecutor(1) as other_thread:
         other_thread.submit(cfs.write, path, b"first").result()
-        last = other_thread.submit(os.open, path, os.O_WRONLY | os.O_TRUNC | os.O_APPEND).result()
+        last = other_thread.submit(os.open, path, os.O_WRONLY | os.O_TRUNC | flags).result()
         os.write(slow, b"second")
-        os.write(last, b" third")
+        os.pwrite(last, b" third", offset)
         os.close(slow)
         os.close(last)
-    assert cfs.read(path) == b"second third"
+    assert cfs.read(path) == expected
 
 
 def first_in_line(thread=0, priority=1):
