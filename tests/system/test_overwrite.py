@@ -120,8 +120,7 @@ def test_an_overwrite_that_another_has_passed_does_not_empty_the_file(daemon, fo
 
 @pytest.mark.parametrize(("flags", "offset", "expected"), [
     (os.O_APPEND, 0, b"second third"), (0, 4, b"seco third")], ids=["append", "offset"])
-def test_an_overtaken_truncation_does_not_discard_the_overwrite_before_a_partial_write(
-        folder, flags, offset, expected):
+def test_an_overtaken_truncation_discards_nothing(folder, flags, offset, expected):
     path = f"{folder}/f"
     cfs.write(path, b"the old content")
     slow = os.open(path, os.O_WRONLY | os.O_TRUNC)
