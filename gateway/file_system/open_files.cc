@@ -229,6 +229,7 @@ Result<std::uint32_t> OpenFiles::write(InodeNumber inode, const WriteFile& write
     if (end <= limits::kFileBytesMax) {
         if (end > content.size() || mode.truncate) content.resize(end);
         content.replace(offset, write.data.size(), write.data);
+        if (mode.truncate) content.shrink_to_fit();  // the limits count only the size
     }
     pinned_bytes_ += content.size();
     if (end > limits::kFileBytesMax) return fail(Errno::FileTooBig);

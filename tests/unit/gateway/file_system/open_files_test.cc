@@ -67,6 +67,24 @@ TEST(OpenFilesTest, OfRemovedFilesThatNobodyHasOnlyTheLatestStay) {
     EXPECT_FALSE(files.attributes(held));
 }
 
+TEST(OpenFilesTest, ATruncationOfARemovedFileReturnsItsMemory) {
+    struct Keeper : RemovedFileKeeper {
+        void keep(const RemovedFile& file) override { allocated = file.content.capacity(); }
+        void drop(FileId /*id*/) override {}
+        std::size_t allocated = 0;
+    } keeper;
+    OpenFiles files;
+    files.use(&keeper);
+    files.add(kFile, true);
+    files.pin(kFile, pinned(std::string(limits::kFileBytesMax, 'x')));
+    files.settle();
+    WriteMode truncating;
+    truncating.truncate = true;
+    ASSERT_TRUE(files.write(kFile, write_of(5, ""), truncating));
+    EXPECT_EQ(take(files.read(kFile, 0, 100)), "xxxxx");
+    EXPECT_LT(keeper.allocated, 100U);
+}
+
 TEST(OpenFilesTest, FilesThatGrowAfterTheirRemovalAreNotKeptBeyondTheLimitOnceClosed) {
     OpenFiles files;
     const WriteFile whole = write_of(0, std::string(limits::kFileBytesMax, 'x'));
