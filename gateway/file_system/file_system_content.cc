@@ -180,10 +180,10 @@ void FileSystem::write(OpenFile& file, std::uint64_t offset, std::string data, W
     }
     const bool is_at_start = offset == 0 && !mode.append;
     // Without data, it is the truncation that comes before the first write.
-    const auto kind = data.empty() ? OpenFile::WriteKind::Plain : file.begin_write();
+    const auto kind = data.empty() ? OpenFile::WriteKind::Plain : file.begin_write(is_at_start);
     const bool overwrites = is_at_start && (mode.truncate || kind != OpenFile::WriteKind::Plain);
     // The usual first write, into an empty file, stays a plain one for peers and for history.
-    if (is_at_start && kind == OpenFile::WriteKind::Replacing && !mode.truncate)
+    if (kind == OpenFile::WriteKind::Replacing && !mode.truncate)
         mode.truncate = attributes(file).value_or(Attributes()).size > data.size();
     WriteFile write;
     write.data = std::move(data);

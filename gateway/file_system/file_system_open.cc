@@ -65,7 +65,6 @@ void OpenFile::overwrite() {
     if (is_virtual()) return;
     const std::uint64_t edits = counted_in_->edits(to_inode(id_));
     const MutexLock lock(mutex_);
-    overwrites_ = true;
     edits_before_ = edits;
 }
 
@@ -75,12 +74,14 @@ bool OpenFile::replaces_content() const {
     return edits_before_ && edits_before_ == counted_in_->edits(number);
 }
 
-OpenFile::WriteKind OpenFile::begin_write() {
+OpenFile::WriteKind OpenFile::begin_write(bool is_at_start) {
     const InodeNumber number = to_inode(current()->id_);
     const MutexLock lock(mutex_);
-    if (!overwrites_) counted_in_->count_edit(number);
     const auto before = std::exchange(edits_before_, std::nullopt);
-    if (!before) return WriteKind::Plain;
+    if (!before || !is_at_start) {
+        counted_in_->count_edit(number);
+        return WriteKind::Plain;
+    }
     return before == counted_in_->edits(number) ? WriteKind::Replacing : WriteKind::First;
 }
 

@@ -14,7 +14,8 @@
 //
 // The first write after O_TRUNC replaces the content, even if the truncation was published long
 // before. Two overwrites that overlap therefore do not combine. That holds at offset 0 and without
-// O_APPEND, unless another open on this node has extended the file or written to it without O_TRUNC.
+// O_APPEND, unless another open on this node has built on the content since, by extending the file
+// or by any write but such a first one.
 #pragma once
 
 #include <sys/types.h>
@@ -80,11 +81,11 @@ private:
     Status check_access(const Entries& entries, const store::ReadView& view) const;
     enum class WriteKind : std::uint8_t {
         Plain,
-        First,      ///< after O_TRUNC, and another open has built on the content since
+        First,      ///< at the start after O_TRUNC, and another open has built on the content since
         Replacing,  ///< the same, and none has
     };
     /// Call it for each write of data.
-    WriteKind begin_write() CFSGATE_EXCLUDES(mutex_);
+    WriteKind begin_write(bool is_at_start) CFSGATE_EXCLUDES(mutex_);
     bool is_removed_elsewhere() const;
 
     /// An opener other than this host's root. Its access is checked again on every use.
@@ -117,7 +118,6 @@ private:
 
     mutable Mutex mutex_;
     std::shared_ptr<OpenFile> successor_ CFSGATE_GUARDED_BY(mutex_);
-    bool overwrites_ CFSGATE_GUARDED_BY(mutex_) = false;
     /// OpenFiles::edits() at the truncation, until the first write.
     std::optional<std::uint64_t> edits_before_ CFSGATE_GUARDED_BY(mutex_);
 };

@@ -286,7 +286,7 @@ void do_write(fuse_req_t request, fuse_ino_t, const char* bytes, std::size_t siz
     const bool overtakes = !held && at == 0 && !appends && !handle->file->is_virtual() &&
                            handle->file->replaces_content();
     if (!overtakes) {
-        for (const HandlePtr& other : adapter.held.take_others(handle)) {
+        for (const HandlePtr& other : adapter.held.take_others(handle->file->id(), handle)) {
             // A write that truncates the file does so for both handles.
             truncates ? adapter.held.published(other)
                       : adapter.publish_truncation(other, [](const Status&) {});

@@ -141,12 +141,12 @@ bool HeldTruncations::is_held_by(pid_t thread, FileId id) const {
            });
 }
 
-std::vector<HandlePtr> HeldTruncations::take_others(const HandlePtr& handle) {
+std::vector<HandlePtr> HeldTruncations::take_others(FileId id, const HandlePtr& handle) {
     if (holders_count_.load(std::memory_order_acquire) == 0) return {};
     std::vector<HandlePtr> others;
     {
         const MutexLock lock(mutex_);
-        others = holders_of(handle->file->id());
+        others = holders_of(id);
     }
     std::erase_if(others, [&](const HandlePtr& other) { return other == handle || !take(other); });
     return others;

@@ -96,8 +96,8 @@ public:
     /// The same for a write, which also does what was refused before.
     bool take_for_write(const HandlePtr& handle) CFSGATE_EXCLUDES(mutex_);
     /// take() of what other handles of this file have: their truncations came before the change that this one is about to
-    /// make.
-    std::vector<HandlePtr> take_others(const HandlePtr& handle) CFSGATE_EXCLUDES(mutex_);
+    /// make. `handle` is null for a change by path.
+    std::vector<HandlePtr> take_others(FileId id, const HandlePtr& handle) CFSGATE_EXCLUDES(mutex_);
     /// Told of all changes of the tree.
     void changed(const std::vector<store::Change>& changes) CFSGATE_EXCLUDES(mutex_);
     /// Whether the truncation that was held for this handle has no effect any more.

@@ -180,13 +180,19 @@ void set_size(MountAdapter& adapter, const Caller& caller, const ReplyPtr& reply
             return answer_attributes(reply, node)(attributes);
         }
     }
+    const bool is_held = handle && adapter.held.take(handle);
+    if (size > 0 && !is_held) {
+        // Otherwise the new size would keep content that an earlier open has truncated.
+        for (const HandlePtr& other : adapter.held.take_others(id, handle))
+            adapter.publish_truncation(other, [](const Status&) {});
+    }
     if (!handle) {
         NewAttributes wanted;
         wanted.size = size;
         return adapter.files.set_attributes(order_of(caller, answer_attributes(reply, node)), id,
                                             wanted);
     }
-    if (!adapter.held.take(handle)) {
+    if (!is_held) {
         return adapter.files.truncate(*handle->file, size, answer_attributes(reply, node),
                                       Connection::note_of_change());
     }

@@ -325,6 +325,33 @@ def test_of_overlapping_overwrites_the_last_write_counts(folder):
     assert cfs.read(f"{folder}/f") == b"N"
 
 
+@pytest.mark.parametrize("flags", [0, os.O_APPEND], ids=["plain", "append"])
+def test_an_overwrite_keeps_what_another_has_added(folder, flags):
+    path = f"{folder}/f"
+    cfs.write(path, b"old content")
+    first = os.open(path, os.O_WRONLY | os.O_TRUNC)
+    other = os.open(path, os.O_WRONLY | os.O_TRUNC | flags)
+    os.write(other, b"one\n")
+    os.write(other, b"two\n")
+    os.write(first, b"ONE\n")
+    os.write(other, b"three\n")
+    os.close(first)
+    os.close(other)
+    assert cfs.read(path) == b"ONE\ntwo\nthree\n"
+
+
+@pytest.mark.parametrize("by_path", [False, True])
+def test_truncated_content_does_not_return_when_the_file_grows(folder, by_path):
+    path = f"{folder}/f"
+    cfs.write(path, b"old content")
+    other = os.open(path, os.O_WRONLY)
+    first = os.open(path, os.O_WRONLY | os.O_TRUNC)
+    os.truncate(path if by_path else other, 8)
+    os.close(first)
+    os.close(other)
+    assert cfs.read(path) == bytes(8)
+
+
 def test_two_truncations_of_a_thread_take_nothing_either(folder):
     paths = [f"{folder}/a", f"{folder}/b"]
     for path in paths:
