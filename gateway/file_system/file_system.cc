@@ -81,6 +81,7 @@ FileSystem::FileSystem(store::Store& store, replication::Sequencer& sequencer,
     sequencer_.observe_changes([this](const std::vector<store::Change>& changes) {
         open_files_->settle();
         for (const store::Change& change : changes) {
+            if (change.builds_on_content) open_files_->count_edit(change.inode);
             if (change.kind != store::Change::Kind::Removed) continue;
             locks_->release_network(to_file_id(change.inode));
         }

@@ -204,7 +204,6 @@ void FileSystem::truncate(OpenFile& file, std::uint64_t size, Done<Attributes> d
     }
     if (size > limits::kFileBytesMax) return done(fail(Errno::FileTooBig));
     if (!sequencer_.quorate()) return done(fail(Errno::NoAccess, "this node has no quorum"));
-    if (size > 0) open_files_->count_edit(to_inode(file.current()->id()));
     WriteMode mode;
     mode.truncate = true;
     mode.before_commit = std::move(before_commit);
@@ -336,7 +335,6 @@ void FileSystem::change_attributes(Order order, FileId id, NewAttributes wanted)
         before = CFSGATE_TRY(entries_->attributes(*view, inode));
         CFSGATE_TRY(check_guard(wanted, *before));
         CFSGATE_TRY(may_set_mode(order.caller, id, wanted));
-        if (wanted.size > 0) open_files_->count_edit(inode.number);
         if (wanted.size)
             steps.push_back(CFSGATE_TRY(submissions_->resize(order.caller, id, *wanted.size)));
         if (wanted.mtime) {

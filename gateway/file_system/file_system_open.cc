@@ -17,6 +17,7 @@ std::shared_ptr<OpenFile> FileSystem::begin_open(const Caller& caller, FileId id
     file->id_ = id;
     file->as_of_ = caller.as_of ? *caller.as_of : numbers_->now();
     file->mount_ = MountId::of(caller);
+    file->thread_ = caller.pid;
     file->mode_ = mode;
     if (!is_unrestricted(caller)) {
         file->restricted_ = std::make_unique<OpenFile::RestrictedOpener>();
@@ -63,26 +64,28 @@ std::shared_ptr<const OpenFile> OpenFile::current() const {
 
 void OpenFile::overwrite() {
     if (is_virtual()) return;
-    const std::uint64_t edits = counted_in_->edits(to_inode(id_));
+    const std::uint64_t writes = counted_in_->writes(to_inode(id_));
     const MutexLock lock(mutex_);
-    edits_before_ = edits;
+    writes_before_ = writes;
 }
 
 bool OpenFile::replaces_content() const {
     const InodeNumber number = to_inode(current()->id_);
     const MutexLock lock(mutex_);
-    return edits_before_ && edits_before_ == counted_in_->edits(number);
+    return writes_before_ && counted_in_->is_only_overwritten(number, *writes_before_, thread_);
 }
 
 OpenFile::WriteKind OpenFile::begin_write(bool is_at_start) {
     const InodeNumber number = to_inode(current()->id_);
     const MutexLock lock(mutex_);
-    const auto before = std::exchange(edits_before_, std::nullopt);
+    const auto before = std::exchange(writes_before_, std::nullopt);
     if (!before || !is_at_start) {
         counted_in_->count_edit(number);
         return WriteKind::Plain;
     }
-    return before == counted_in_->edits(number) ? WriteKind::Replacing : WriteKind::First;
+    const bool replaces = counted_in_->is_only_overwritten(number, *before, thread_);
+    counted_in_->count_overwrite(number, thread_);
+    return replaces ? WriteKind::Replacing : WriteKind::First;
 }
 
 Caller OpenFile::opener() const {

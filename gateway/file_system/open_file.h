@@ -14,8 +14,11 @@
 //
 // The first write after O_TRUNC replaces the content, even if the truncation was published long
 // before. Two overwrites that overlap therefore do not combine. That holds at offset 0 and without
-// O_APPEND, unless another open on this node has built on the content since, by extending the file
-// or by any write but such a first one.
+// O_APPEND, unless something has built on the content since:
+//
+//   anywhere       a write behind offset 0, or a resize to more than 0 bytes
+//   on this node   also any other write through an open, except such a first one
+//   same thread    also such a first one, as in `command >f 2>f`, which is no race
 #pragma once
 
 #include <sys/types.h>
@@ -99,6 +102,7 @@ private:
     FileId id_;
     Sequence as_of_;
     MountId mount_;
+    pid_t thread_ = 0;  ///< that has opened it; 0: unknown
     std::unique_ptr<RestrictedOpener> restricted_;
     bool must_bypass_cache_ = false;
     // Shared, because a late answer may outlive the façade. Null for a virtual file.
@@ -118,8 +122,8 @@ private:
 
     mutable Mutex mutex_;
     std::shared_ptr<OpenFile> successor_ CFSGATE_GUARDED_BY(mutex_);
-    /// OpenFiles::edits() at the truncation, until the first write.
-    std::optional<std::uint64_t> edits_before_ CFSGATE_GUARDED_BY(mutex_);
+    /// OpenFiles::writes() at the truncation, until the first write.
+    std::optional<std::uint64_t> writes_before_ CFSGATE_GUARDED_BY(mutex_);
 };
 
 }  // namespace cfsgate::gateway

@@ -181,13 +181,30 @@ bool OpenFiles::is_displaced(InodeNumber inode) const {
 void OpenFiles::count_edit(InodeNumber inode) {
     MutexLock lock(mutex_);
     const auto found = records_.find(inode);
-    if (found != records_.end()) ++found->second.edits;
+    if (found != records_.end()) found->second.last_edit = ++found->second.writes;
 }
 
-std::uint64_t OpenFiles::edits(InodeNumber inode) const {
+void OpenFiles::count_overwrite(InodeNumber inode, pid_t opener) {
     MutexLock lock(mutex_);
     const auto found = records_.find(inode);
-    return found == records_.end() ? 0 : found->second.edits;
+    if (found == records_.end()) return;
+    ++found->second.writes;
+    found->second.last_overwriter = opener;
+}
+
+std::uint64_t OpenFiles::writes(InodeNumber inode) const {
+    MutexLock lock(mutex_);
+    const auto found = records_.find(inode);
+    return found == records_.end() ? 0 : found->second.writes;
+}
+
+bool OpenFiles::is_only_overwritten(InodeNumber inode, std::uint64_t writes, pid_t opener) const {
+    MutexLock lock(mutex_);
+    const auto found = records_.find(inode);
+    if (found == records_.end()) return false;
+    const Record& record = found->second;
+    if (record.last_edit > writes) return false;
+    return record.writes == writes || opener == 0 || record.last_overwriter != opener;
 }
 
 std::optional<Attributes> OpenFiles::attributes(InodeNumber inode) const {

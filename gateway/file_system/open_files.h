@@ -60,7 +60,13 @@ public:
 
     /// Counts a change that builds on the content of an open file.
     void count_edit(InodeNumber inode) CFSGATE_EXCLUDES(mutex_);
-    std::uint64_t edits(InodeNumber inode) const CFSGATE_EXCLUDES(mutex_);
+    /// Counts the first write of an open with O_TRUNC by `opener`, which is 0 if unknown.
+    void count_overwrite(InodeNumber inode, pid_t opener) CFSGATE_EXCLUDES(mutex_);
+    /// How many of both were counted.
+    std::uint64_t writes(InodeNumber inode) const CFSGATE_EXCLUDES(mutex_);
+    /// Whether only overwrites were counted after the first `writes`, the last not by `opener`.
+    bool is_only_overwritten(InodeNumber inode, std::uint64_t writes, pid_t opener) const
+        CFSGATE_EXCLUDES(mutex_);
 
     std::optional<Attributes> attributes(InodeNumber inode) const CFSGATE_EXCLUDES(mutex_);
     std::optional<Removal> removal(InodeNumber inode) const CFSGATE_EXCLUDES(mutex_);
@@ -78,7 +84,9 @@ private:
         std::uint32_t opens = 0;
         std::uint32_t writers = 0;
         std::uint32_t restricted = 0;  ///< of the opens
-        std::uint64_t edits = 0;
+        std::uint64_t writes = 0;
+        std::uint64_t last_edit = 0;  ///< `writes` after it
+        pid_t last_overwriter = 0;
         std::optional<Pinned> pinned;
         std::chrono::steady_clock::time_point pinned_at;
         std::optional<std::uint64_t> restricted_bytes;  ///< if it was pinned for such opens

@@ -283,8 +283,10 @@ void do_write(fuse_req_t request, fuse_ino_t, const char* bytes, std::size_t siz
     }
     data.append(bytes, size);
     // An overwrite that has lost its hold overtakes the truncations of others once it is applied.
+    // Those of its own opener are in no race with it.
     const bool overtakes = !held && at == 0 && !appends && !handle->file->is_virtual() &&
-                           handle->file->replaces_content();
+                           handle->file->replaces_content() &&
+                           !adapter.held.is_held_by(handle->opener.pid, handle->file->id());
     if (!overtakes) {
         for (const HandlePtr& other : adapter.held.take_others(handle->file->id(), handle)) {
             // A write that truncates the file does so for both handles.

@@ -199,6 +199,7 @@ Status ApplyVisitor::operator()(const WriteFile& op) {
     CFSGATE_TRY(tree().replace_content(*existing, after, content));
     note(Change::Kind::Modified, after, version);
     applied_.changes.back().has_new_content = true;
+    applied_.changes.back().builds_on_content = op.offset > 0;
     applied_.bytes = static_cast<std::uint32_t>(op.data.size());
     register_guest(op.path);
     context_.counters.count(op.path);

@@ -29,6 +29,8 @@ struct Change {
     bool has_new_content = false;  ///< of what was Modified
     /// A state transfer has removed the entry, or may have given its number to another one.
     bool is_displaced = false;
+    /// It was a write behind offset 0, or a resize to more than 0 bytes.
+    bool builds_on_content = false;
 };
 
 enum class RemovedBy : std::uint8_t { Request, StateTransfer };

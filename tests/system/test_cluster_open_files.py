@@ -107,6 +107,19 @@ def test_an_overwrite_that_waits_for_the_sync_shows_no_empty_file(ring):
     assert sorted(versions) == [before + 1 + number for number in range(len(names))]
 
 
+def test_a_slow_overwrite_keeps_what_another_node_has_appended(ring):
+    n1, _, n3 = ring.nodes
+    save(n3, "log", "old\n")
+    with open(f"{n3.tree}/log", "wb", buffering=0) as slow:
+        os.fsync(slow.fileno())
+        cfs.wait_for(lambda: not content(n1, "log"), "n1 has the truncation")
+        for line in (b"one\n", b"two\n"):
+            cfs.write(f"{n1.tree}/log", line, os.O_WRONLY | os.O_APPEND)
+        cfs.wait_for(lambda: cfs.read(f"{n3.tree}/log") == b"one\ntwo\n", "n3 has the lines")
+        slow.write(b"ONE\n")
+    assert cfs.read(f"{n3.tree}/log") == b"ONE\ntwo\n"
+
+
 def test_a_write_that_crosses_a_replacement_never_succeeds(ring):
     n1, _, n3 = ring.nodes
 

@@ -340,6 +340,22 @@ def test_an_overwrite_keeps_what_another_has_added(folder, flags):
     assert cfs.read(path) == b"ONE\ntwo\nthree\n"
 
 
+@pytest.mark.parametrize("is_slow", [False, True])
+def test_two_truncating_opens_of_a_thread_combine(folder, is_slow):
+    """As in `command >f 2>f`."""
+    path = f"{folder}/f"
+    cfs.write(path, b"old content")
+    output, errors = (os.open(path, os.O_WRONLY | os.O_TRUNC) for _ in range(2))
+    if is_slow:
+        os.fsync(errors)
+    os.write(output, b"one two ")
+    os.write(errors, b"ONE")
+    os.write(output, b"three")
+    os.close(output)
+    os.close(errors)
+    assert cfs.read(path) == b"ONE two three"
+
+
 @pytest.mark.parametrize("by_path", [False, True])
 def test_truncated_content_does_not_return_when_the_file_grows(folder, by_path):
     path = f"{folder}/f"
