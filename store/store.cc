@@ -244,7 +244,11 @@ Status StoreImpl::write_and_commit(std::unique_ptr<TreeWriter> tree, Sequence la
         return written;
     }
     tree_.digests().mark(last, changed);
-    if (const auto committed = tree->commit(); !committed) {
+    is_publishing_ = true;
+    const auto committed = tree->commit();
+    if (committed) ++publications_;
+    is_publishing_ = false;
+    if (!committed) {
         tree.reset();
         journal_->discard();
         // For readers: they need not wait until changes are possible again.
@@ -257,7 +261,6 @@ Status StoreImpl::write_and_commit(std::unique_ptr<TreeWriter> tree, Sequence la
         }
         return committed;
     }
-    ++publications_;
     if (health_.end_trouble()) log_->info("store writes have resumed");
     checkpoints_.committed(last, in_memory, has_configuration);
     if (has_configuration) ++configuration_changes_;

@@ -194,8 +194,8 @@ public:
     virtual JournalStatus journal_status() const = 0;
     /// Grows with each batch or state transfer that may have changed more than runtime state.
     virtual std::uint64_t configuration_changes() const = 0;
-    /// Grows right after each batch or state transfer has become visible to read().
-    virtual std::uint64_t publications() const = 0;
+    /// Counts the batches and state transfers that read() can see. None while one becomes visible.
+    virtual std::optional<std::uint64_t> publications() const = 0;
     /// The reader that began first; none if nobody reads.
     virtual std::optional<OldestReader> oldest_reader() const = 0;
     virtual StartKind start_kind() const = 0;

@@ -187,7 +187,7 @@ public:
     /// The same for what must be recorded for the next process before a state transfer is published.
     /// The sink runs when open files and numbers() already show its effect, and must not block.
     void add_transfer_sink(std::function<void()> sink);
-    std::uint64_t publications() const { return store_.publications(); }
+    std::optional<std::uint64_t> publications() const { return store_.publications(); }
     ReusedNumbers& numbers() const { return *numbers_; }
     responses::Files counters() const;
     /// Names this file system in handles; never 0.

@@ -237,7 +237,9 @@ Result<FileId> Nodes::find_by_path(KernelNode node) {
 
 Result<FileId> Nodes::occupant(KernelNode node) {
     if (file_of(node) == kRootId || to_virtual(file_of(node))) return file_of(node);
-    Moment now{files_.publications()};
+    const auto publications = files_.publications();
+    if (!publications) return resolve(node);
+    Moment now{*publications};
     {
         const MutexLock lock(mutex_);
         now.renames = renames_;

@@ -57,7 +57,10 @@ public:
     LockLeases& lock_leases() override { return tree_.leases(); }
     JournalStatus journal_status() const override;
     std::uint64_t configuration_changes() const override { return configuration_changes_; }
-    std::uint64_t publications() const override { return publications_; }
+    std::optional<std::uint64_t> publications() const override {
+        if (is_publishing_) return std::nullopt;
+        return publications_.load();
+    }
     std::optional<OldestReader> oldest_reader() const override {
         return tree_.environment().oldest_reader();
     }
@@ -117,6 +120,7 @@ private:
     std::atomic<bool> short_of_space_{false};
     std::atomic<std::uint64_t> configuration_changes_{0};
     std::atomic<std::uint64_t> publications_{0};
+    std::atomic<bool> is_publishing_{false};  ///< from before a commit until it is counted
     /// The start, as long as a full disk keeps it from finishing. Used under batch_mutex_.
     std::unique_ptr<Start> start_;
     std::atomic<bool> is_started_{false};

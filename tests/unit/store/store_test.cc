@@ -2,6 +2,8 @@
 // The store over restarts and single faults.
 #include "store/store.h"
 
+#include <thread>
+
 #include <gtest/gtest.h>
 
 #include "store/files/journal.h"
@@ -48,6 +50,29 @@ TEST_F(StoreTest, ABootThatCannotBeNamedIsNeverTheSameOne) {
     store.reset();
     store = take(Store::open(directory.options, null_logger()));
     EXPECT_EQ(store->start_kind(), StartKind::Rebuilt);
+}
+
+TEST_F(StoreTest, NoReaderSeesMoreBatchesThanArePublished) {
+    auto store = directory.open();
+    ASSERT_EQ(result_of(*store, CreateFile{"f"}), 0);
+    const auto version = [&] { return take(store->read())->head().version.value(); };
+    const std::uint64_t first_version = version();
+    const std::uint64_t first_count = store->publications().value();
+    constexpr std::uint64_t kBatches = 2000;
+    std::uint64_t uncounted = 0;
+    {
+        const std::jthread reader([&](const std::stop_token& stop) {
+            while (!stop.stop_requested()) {
+                const std::uint64_t seen = version() - first_version;
+                const auto count = store->publications();
+                if (count && *count - first_count < seen) ++uncounted;
+            }
+        });
+        for (std::uint64_t i = 0; i < kBatches; ++i)
+            ASSERT_EQ(result_of(*store, WriteFile{"f", "x", 0, true}), 1);
+    }
+    EXPECT_EQ(uncounted, 0U);
+    EXPECT_EQ(store->publications(), first_count + kBatches);
 }
 
 TEST_F(StoreTest, StartKinds) {
