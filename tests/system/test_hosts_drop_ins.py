@@ -200,6 +200,9 @@ def test_a_failed_migration_can_be_finished(proxmox, hook):
     said = fail_migration(n1, hook)
     assert not n1.succeeds("dpkg --configure cfsgate-pmxcfs")
     drop_in(n1, f"ExecStartPre={TOUCH_MOUNT}")
+    # The remedy's start would join an automatic restart that still runs the old hook.
+    outcomes.wait_for(lambda: n1.unit(UNIT) in ("active", "inactive", "failed"),
+                      "no start is under way", SECONDS)
     n1(remedy(said, "finish"))
     assert n1("dpkg --audit") == "" and n1.unit("cfsgated", "Id") == f"{UNIT}.service"
     assert outcomes.guests(n1) == {100: "n1"}
