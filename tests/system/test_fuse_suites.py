@@ -130,6 +130,14 @@ STRESSORS |= {name: [f"--{name}-{what}", "1M"] for name, what in (
 #   mmap, msync                              shared writable mappings are refused
 
 
+def hiding_other_mounts(folder):
+    """The stressor `io` syncs every mount that it sees, and other tests mount disks that fail."""
+    command = [tool("bwrap"), "--die-with-parent", "--dev", "/dev", "--proc", "/proc"]
+    for path in ("/usr", "/lib", "/lib64", "/etc", "/sys"):
+        command += ["--ro-bind-try", path, path]
+    return [*command, "--bind", folder, folder, "--chdir", folder]
+
+
 @pytest.mark.seconds(200)
 @pytest.mark.parametrize("names", STRESSORS if cfs.LONG else [" ".join(STRESSORS)],
                          ids=None if cfs.LONG else ["all at once"])
@@ -137,7 +145,8 @@ def test_stress_ng(folder, names):
     program = tool("stress-ng")
     stressors = [part for name in names.split() for part in (f"--{name}", "2" if cfs.LONG else "1",
                                                              *STRESSORS[name])]
-    run_tool(program, *stressors, "--temp-path", folder, "--verify", "--no-rand-seed",
+    prefix = hiding_other_mounts(folder) if "io" in names.split() else []
+    run_tool(*prefix, program, *stressors, "--temp-path", folder, "--verify", "--no-rand-seed",
              "--timeout", "5", timeout=120)
 
 
