@@ -96,8 +96,7 @@ void open_now(MountAdapter& adapter, fuse_req_t request, const RequestName& name
 void open_after_sync(MountAdapter& adapter, fuse_req_t request, KernelNode node,
                      fuse_file_info info, std::optional<OpenRetry> retry) {
     const Caller caller = caller_of(request);
-    // What its look-up has found is as outdated, so a second try follows the path.
-    if (retry) retry->found = {};
+    if (retry) retry->is_outdated = true;
     adapter.files.catch_up([&adapter, reply = adapter.interrupts.watch(request),
                             name = Connection::request_name(), caller, node, retry,
                             info](const Status& synced) {

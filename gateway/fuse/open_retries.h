@@ -25,6 +25,7 @@ namespace cfsgate::gateway::fuse {
 
 struct OpenRetry {
     KernelNode found;  ///< by the thread's last look-up since the refusal; 0: there was none
+    bool is_outdated = false;  ///< the open has waited for a state sync since that look-up
 };
 
 /// Threads: any.

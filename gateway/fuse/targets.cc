@@ -28,6 +28,13 @@ Result<Target> file_at_path(const Result<FileId>& occupant, Sequence as_of) {
     return tl::unexpected(occupant.error());
 }
 
+/// After a second try, the kernel would pass ESTALE on to the caller.
+Result<Target> file_at_path_for_last_try(const Result<FileId>& occupant, Sequence as_of) {
+    if (occupant) return Target{*occupant, as_of};
+    if (occupant.error().code == Errno::StaleHandle) return fail(Errno::IsDirectory);
+    return tl::unexpected(occupant.error());
+}
+
 /// The newest handle of the calling thread, or else of its process. Null if there is none.
 HandlePtr find_own_handle(std::vector<HandlePtr> handles, pid_t thread) {
     std::sort(handles.begin(), handles.end(), [](const HandlePtr& one, const HandlePtr& other) {
@@ -91,6 +98,8 @@ Result<Target> file_to_open(MountAdapter& adapter, pid_t thread, KernelNode node
     const auto occupant = adapter.nodes.occupant(node);
     const Nodes::State state = adapter.nodes.state(node);
     if (occupant && *occupant == state.own) return Target{*occupant, now};
+    if (retry && retry->found == node && (retry->is_outdated || !state.own))
+        return file_at_path_for_last_try(occupant, now);
     if (was_looked_up(thread, retry, node, state, occupant.has_value()) && state.own)
         return Target{*state.own, now};
     // Reopening /dev/fd/N looks just like opening a bind mount.

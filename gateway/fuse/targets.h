@@ -6,9 +6,10 @@
 //
 // OPEN is refused once with ESTALE, and the kernel tries again (open_retries.h). If it looks the name up
 // for that, the second try opens what the look-up has found, whatever has happened to the name since.
-// If not, the caller came through a bind mount, and gets the file that has the path now. The node then
-// serves several files, and is never cached again. Callers outside the daemon's PID namespace all
-// appear as thread 0, so their retries cannot be recognized, and they follow the path at once.
+// Only a state sync outdates that look-up, and the second try then gets what the path names now.
+// Without a look-up, the caller came through a bind mount, and gets the file that has the path now. The
+// node then serves several files, and is never cached again. Callers outside the daemon's PID namespace
+// all appear as thread 0, so their retries cannot be recognized, and they follow the path at once.
 //
 // Reopening /dev/fd/N comes without a look-up too. So if the caller has a file open for writing that this
 // mount has deleted, it gets that file while the path is empty. If another file has the path and the
@@ -34,7 +35,8 @@ struct Target {
 };
 
 /// `retry`: the calling thread's record, which this OPEN has ended.
-/// Errors: StaleHandle if the open is refused, or no file has the node's path.
+/// Errors: StaleHandle if the open is refused, or no file has the node's path. After an outdated look-up,
+/// NotFound or IsDirectory instead.
 Result<Target> file_to_open(MountAdapter& adapter, pid_t thread, KernelNode node, int flags,
                             std::optional<OpenRetry> retry);
 

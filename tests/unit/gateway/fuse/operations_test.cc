@@ -3,6 +3,9 @@
 #include <fcntl.h>
 #include <sys/uio.h>
 
+#include <algorithm>
+#include <array>
+#include <functional>
 #include <memory>
 #include <thread>
 #include <utility>
@@ -33,8 +36,18 @@ public:
         for (auto& [submission, done] : std::exchange(held_, {}))
             local_->submit(std::move(submission), std::move(done));
     }
+    /// The node is behind until a caller waits for the state sync, which then makes this change.
+    void fall_behind(std::function<void()> change) {
+        missed_change_ = std::move(change);
+        is_behind_ = true;
+    }
 
     bool quorate() const override { return local_->quorate(); }
+    bool shows_quorum() const override { return !is_behind_; }
+    void catch_up(replication::SyncCompletion done) override {
+        if (is_behind_.exchange(false)) missed_change_();
+        done({});
+    }
     void submit(replication::Submission submission, replication::Completion done) override {
         if (refuses) return done(fail(Errno::NoSpace));
         if (holds) return held_.emplace_back(std::move(submission), std::move(done)), void();
@@ -51,6 +64,8 @@ public:
 private:
     const std::unique_ptr<replication::Sequencer> local_;
     std::vector<std::pair<replication::Submission, replication::Completion>> held_;
+    std::function<void()> missed_change_;
+    std::atomic<bool> is_behind_{false};
 };
 
 class OperationsTest : public testing::Test {
@@ -114,6 +129,31 @@ protected:
             return status.completed == status.submitted;
         });
     }
+    std::uint64_t look_up(char name) {
+        kernel.ask(FUSE_LOOKUP, FUSE_ROOT_ID, std::array{name, '\0'});
+        const PlayedKernel::Answer answer = kernel.answer();
+        fuse_entry_out entry{};
+        EXPECT_EQ(answer.body.size(), sizeof entry);
+        std::memcpy(&entry, answer.body.data(), std::min(sizeof entry, answer.body.size()));
+        return entry.nodeid;
+    }
+    PlayedKernel::Answer open_for_writing(std::uint64_t node) {
+        fuse_open_in body{};
+        body.flags = O_WRONLY;
+        kernel.ask(FUSE_OPEN, node, body);
+        return kernel.answer();
+    }
+    /// Replaces "f" under its cached name, so that an open is refused. Returns the node that the
+    /// kernel finds for its second try, which is its last.
+    std::uint64_t begin_second_try() {
+        kernel.set_caller(::getpid());
+        test::apply_alone(*store, CreateFile{"f"});
+        const std::uint64_t cached = look_up('f');
+        test::apply_alone(*store, Delete{"f"});
+        test::apply_alone(*store, CreateFile{"f"});
+        EXPECT_EQ(open_for_writing(cached).header.error, -ESTALE);
+        return look_up('f');
+    }
 
     test::StoreDirectory directory;
     std::unique_ptr<store::Store> store = directory.open();
@@ -141,6 +181,44 @@ TEST_F(OperationsTest, AFileThatOthersHaveMadeMeanwhileIsTruncatedAsAsked) {
     EXPECT_EQ(content_after(O_TRUNC, "new"), "new");
     EXPECT_EQ(content_after(O_TRUNC, ""), "");
     EXPECT_EQ(content_after(0, "new"), "newthe others");
+}
+
+TEST_F(OperationsTest, ASecondTryThatWaitsForASyncOpensTheFileOfTheNewState) {
+    const std::uint64_t node = begin_second_try();
+    sequencer.fall_behind([this] {
+        test::apply_alone(*store, Delete{"f"});
+        test::apply_alone(*store, CreateFile{"f"});
+    });
+    const PlayedKernel::Answer answer = open_for_writing(node);
+    fuse_open_out open{};
+    ASSERT_EQ(answer.body.size(), sizeof open);
+    std::memcpy(&open, answer.body.data(), sizeof open);
+    write({node, open.fh}, "new");
+    release({node, open.fh});
+    EXPECT_EQ(test::content_of(*store, "f"), "new");
+}
+
+TEST_F(OperationsTest, ASecondTryThatWaitsForASyncReportsThatTheFileIsGone) {
+    const std::uint64_t node = begin_second_try();
+    sequencer.fall_behind([this] { test::apply_alone(*store, Delete{"f"}); });
+    EXPECT_EQ(open_for_writing(node).header.error, -ENOENT);
+}
+
+TEST_F(OperationsTest, ASecondTryThatWaitsForASyncReportsThatADirectoryHasTheName) {
+    const std::uint64_t node = begin_second_try();
+    sequencer.fall_behind([this] {
+        test::apply_alone(*store, Delete{"f"});
+        test::apply_alone(*store, MakeDirectory{"f"});
+    });
+    EXPECT_EQ(open_for_writing(node).header.error, -EISDIR);
+}
+
+/// The kernel must look the name up again, or O_CREAT would not create the file.
+TEST_F(OperationsTest, AFirstTryThatWaitsForASyncIsRefusedIfTheFileIsGone) {
+    test::apply_alone(*store, CreateFile{"f"});
+    const std::uint64_t node = look_up('f');
+    sequencer.fall_behind([this] { test::apply_alone(*store, Delete{"f"}); });
+    EXPECT_EQ(open_for_writing(node).header.error, -ESTALE);
 }
 
 /// Tools take locks under a timer, whose signal interrupts the request.

@@ -170,6 +170,18 @@ TEST_F(TargetsTest, AReusedNumberGetsAnotherNodeEvenUnderTheSameName) {
     EXPECT_EQ(adapter->nodes.state(before).own, std::nullopt);
 }
 
+TEST_F(TargetsTest, ASecondOpenFindsNothingIfAStateSyncHasGivenItsNumberToAnotherName) {
+    const FileId id = make_file(kRootId, "f");
+    adapter->retries.begin(kThread);
+    const KernelNode node = look_up("f");
+    test::StoreDirectory other_directory;
+    take(store->take_over(test::takeover_of(*other_directory.open(), *store)));
+    ASSERT_EQ(make_file(kRootId, "g"), id);
+    adapter->nodes.note_transfer();
+    const auto retry = adapter->retries.take(kThread);
+    EXPECT_EQ(code_of(file_to_open(*adapter, kThread, node, O_NOFOLLOW, retry)), Errno::NotFound);
+}
+
 TEST_F(TargetsTest, PagesAndTheSizeOfAnotherFileExcludeEachOther) {
     const auto file = take(files->open(root, save("f"), {.read = true}));
     const KernelNode node = look_up("f");
