@@ -114,7 +114,10 @@ def test_a_stop_cleans_up_if_systemd_loaded_the_unit_by_its_alias(debian):
         mkdir /etc/systemd/system/cfsgated.service.d
         printf '[Service]\\nKillSignal=SIGKILL\\n' >/etc/systemd/system/cfsgated.service.d/kill.conf
         systemctl daemon-reload""")
-    assert n1("systemctl list-units --all --no-legend pve-cluster.service") == ""
+    # cfsgate-limit-wait runs briefly after a stop, and its Before= keeps the unit loaded.
+    outcomes.wait_for(
+        lambda: n1("systemctl list-units --all --no-legend pve-cluster.service") == "",
+        "systemd has unloaded pve-cluster")
     n1("systemctl start cfsgated; systemctl stop cfsgated")
     assert n1.unit("pve-cluster", "Result") == "signal"
     assert " /etc/pve " not in n1("cat /proc/1/mountinfo")
