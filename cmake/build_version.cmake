@@ -5,7 +5,7 @@
 #
 # docs/install.md, "Versions", defines the format. Builds are ordered by the time of their
 # commit, because a shallow clone or an archive has no commit count.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.25...4.4)
 
 # `git archive` replaces this by the commit's time and hash; see .gitattributes.
 set(archived_commit "$Format:%ct %H$")
