@@ -80,14 +80,20 @@ missing_packages() {
     done
 }
 
-# ESLint, and axe-core for the accessibility checks of the console, into build/npm.
+# ESLint, and axe-core for the accessibility checks of the console, into build/npm. The directory
+# also gets a copy of Node.js, so that it works in the trees of scripts/debian, whose own is too old.
 install_npm_packages() {
-    command -v npm >/dev/null || install_packages npm
     cmp -s tests/support/npm/package-lock.json build/npm/installed && return
+    if ! command -v npm >/dev/null; then
+        echo "ESLint and axe-core need Node.js 26 with npm; install it from https://nodejs.org" >&2
+        return 1
+    fi
     echo "installing: ESLint and axe-core"
     mkdir -p build/npm
     cp tests/support/npm/package.json tests/support/npm/package-lock.json build/npm
-    npm ci --prefix build/npm --cache build/npm/cache --ignore-scripts --no-audit --no-fund --loglevel=error &&
+    npm ci --prefix build/npm --cache build/npm/cache --engine-strict --ignore-scripts --no-audit \
+        --no-fund --loglevel=error &&
+        cp "$(node --print process.execPath)" build/npm/node &&
         cp build/npm/package-lock.json build/npm/installed
 }
 
