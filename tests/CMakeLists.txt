@@ -41,10 +41,16 @@ add_test(NAME check.word_size COMMAND ${CMAKE_COMMAND} -DCMAKE_SIZEOF_VOID_P=4
   -P ${PROJECT_SOURCE_DIR}/cmake/word_size.cmake)
 set_tests_properties(check.word_size PROPERTIES
   PASS_REGULAR_EXPRESSION "cfsgate needs a 64-bit system")
+# No package owns the file that stands for the compiler.
+add_test(NAME check.debian_compiler COMMAND ${CMAKE_COMMAND}
+  -DCPACK_CFSGATE_COMPILER=${PROJECT_BINARY_DIR}/CMakeCache.txt
+  -P ${PROJECT_SOURCE_DIR}/cmake/debian_compiler.cmake)
+set_tests_properties(check.debian_compiler PROPERTIES
+  PASS_REGULAR_EXPRESSION "Packages need Debian's compiler")
 set_tests_properties(check.layers check.layers_self_test check.try check.try_self_test
   check.docs check.docs_self_test check.tests check.tests_self_test
   check.format check.man_check
-  check.man_self-test check.word_size PROPERTIES
+  check.man_self-test check.word_size check.debian_compiler PROPERTIES
   TIMEOUT ${CFSGATE_TEST_SECONDS} LABELS check)
 # It needs LLVM 22.
 cfsgate_tier(ci check.format)
@@ -70,6 +76,10 @@ cfsgate_background_job(build.unit build 20000000
 cfsgate_background_job(build.slow_unit build 15000000
   "exec '${CMAKE_COMMAND}' --build '${PROJECT_BINARY_DIR}' --target unit_tests")
 cfsgate_tier(ci build.slow_unit)
+# The only preset with the machine's default compiler, which can be newer than Debian's.
+cfsgate_background_job(build.debug build 10000000
+  ". scripts/lib/build.sh && build_preset debug programs")
+cfsgate_tier(long build.debug)
 if(CFSGATE_SANITIZER_TESTS)
   foreach(preset asan tsan)
     cfsgate_background_job(build.${preset} build 10000000

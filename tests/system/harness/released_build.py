@@ -72,7 +72,8 @@ def _configure(commit, base):
     (base / "source.tar").unlink()
     cfs.run("cmake", "-S", source, "-B", build, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug",
             "-DCMAKE_CXX_FLAGS_DEBUG=-g0", "-DCMAKE_INSTALL_PREFIX=/usr", "-DCFSGATE_ONE_PIECE=ON",
-            "-DCFSGATE_TESTS=OFF", "-DCFSGATE_WERROR=OFF", check=True, timeout=300)
+            "-DCFSGATE_TESTS=OFF", "-DCFSGATE_WERROR=OFF", "-DCMAKE_C_COMPILER=/usr/bin/cc",
+            "-DCMAKE_CXX_COMPILER=/usr/bin/c++", check=True, timeout=300)
     return source, build
 
 
