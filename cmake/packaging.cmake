@@ -204,7 +204,21 @@ set(CPACK_DEBIAN_PACKAGE_MAINTAINER ${CFSGATE_MAINTAINER})
 if(CFSGATE_HOMEPAGE)
   set(CPACK_DEBIAN_PACKAGE_HOMEPAGE ${CFSGATE_HOMEPAGE})
 endif()
-set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
+
+# Sets the variable to copies of the package's control files, with the modes that Debian requires.
+# CPack 4.4 would make `triggers` executable with CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION.
+function(cfsgate_control_files variable package)
+  foreach(name IN LISTS ARGN)
+    set(mode OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
+    if(name MATCHES "^(pre|post)(inst|rm)$")
+      list(APPEND mode OWNER_EXECUTE GROUP_EXECUTE WORLD_EXECUTE)
+    endif()
+    configure_file(etc/deb/${package}/${name} ${generated}/deb/${package}/${name}
+      COPYONLY FILE_PERMISSIONS ${mode})
+  endforeach()
+  list(TRANSFORM ARGN PREPEND ${generated}/deb/${package}/ OUTPUT_VARIABLE ${variable})
+  return(PROPAGATE ${variable})
+endfunction()
 
 # apt resolves an unsatisfied dependency by removing the package that has it, and removing
 # cfsgate-pmxcfs reverts the node to pmxcfs. No package may therefore require an exact version of
@@ -227,12 +241,8 @@ cfsgate is an independent implementation of pmxcfs, the Proxmox VE cluster
 file system. It replicates /etc/pve to every node through corosync, keeps it
 in a crash-safe store with a history of changes, and serves it over FUSE,
 NFSv3 and 9P. It is compatible with the pmxcfs wire protocol and database.")
-set(CPACK_DEBIAN_CFSGATE_PACKAGE_CONTROL_EXTRA
-  ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate/conffiles
-  ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate/preinst
-  ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate/postinst
-  ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate/prerm
-  ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate/postrm)
+cfsgate_control_files(CPACK_DEBIAN_CFSGATE_PACKAGE_CONTROL_EXTRA cfsgate
+  conffiles preinst postinst prerm postrm)
 
 set(CPACK_DEBIAN_PMXCFS_PACKAGE_NAME cfsgate-pmxcfs)
 set(CPACK_DEBIAN_PMXCFS_PACKAGE_SECTION admin)
@@ -250,13 +260,8 @@ Replaces the pmxcfs binary and pve-cluster.service with cfsgate. The files of
 the pve-cluster package are diverted while this package is installed.
 config.db is imported at the first start and written back when this package
 is removed.")
-set(CPACK_DEBIAN_PMXCFS_PACKAGE_CONTROL_EXTRA
-  ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate-pmxcfs/conffiles
-  ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate-pmxcfs/preinst
-  ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate-pmxcfs/postinst
-  ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate-pmxcfs/prerm
-  ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate-pmxcfs/postrm
-  ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate-pmxcfs/triggers)
+cfsgate_control_files(CPACK_DEBIAN_PMXCFS_PACKAGE_CONTROL_EXTRA cfsgate-pmxcfs
+  conffiles preinst postinst prerm postrm triggers)
 
 set(CPACK_DEBIAN_PVECM_PACKAGE_NAME cfsgate-pvecm)
 set(CPACK_DEBIAN_PVECM_PACKAGE_SECTION admin)
@@ -268,8 +273,6 @@ Provides pvecm for scripts on hosts without the pve-cluster package. It accepts
 the same commands and options, including the legacy single-dash forms. This
 package has no effect if pve-cluster is installed, because its pvecm works
 with cfsgate.")
-set(CPACK_DEBIAN_PVECM_PACKAGE_CONTROL_EXTRA
-  ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate-pvecm/postinst
-  ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate-pvecm/prerm
-  ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate-pvecm/triggers)
+cfsgate_control_files(CPACK_DEBIAN_PVECM_PACKAGE_CONTROL_EXTRA cfsgate-pvecm
+  postinst prerm triggers)
 include(CPack)
