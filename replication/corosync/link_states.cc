@@ -7,8 +7,8 @@
 
 #include <corosync/cmap.h>
 
-#include "replication/corosync/cmap_handles.h"
 #include "replication/corosync/corosync_error.h"
+#include "replication/corosync/handle_tables.h"
 
 namespace cfsgate::replication {
 namespace {

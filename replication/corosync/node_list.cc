@@ -10,8 +10,8 @@
 
 #include <corosync/cmap.h>
 
-#include "replication/corosync/cmap_handles.h"
 #include "replication/corosync/corosync_error.h"
+#include "replication/corosync/handle_tables.h"
 #include "store/base/numbers.h"
 
 namespace cfsgate::replication {
@@ -133,15 +133,15 @@ Result<std::unique_ptr<NodeList>> NodeList::connect(std::function<void()> on_cha
     const auto notify = [](cmap_handle_t, cmap_track_handle_t, std::int32_t, const char*,
                            cmap_notify_value, cmap_notify_value,
                            void* list) noexcept { static_cast<NodeList*>(list)->changed_ = true; };
-    cmap_track_handle_t track = 0;  // ends with the handle
-    CFSGATE_TRY(
-        check_corosync(cmap_track_add(map, kNodePrefix.data(), kAnyChange | CMAP_TRACK_PREFIX,
-                                      notify, made.get(), &track),
-                       "cmap_track_add"));
-    for (const char* const key : {"totem.config_version", kReloadInProgressKey}) {
-        CFSGATE_TRY(check_corosync(cmap_track_add(map, key, kAnyChange, notify, made.get(), &track),
-                                   "cmap_track_add"));
-    }
+    const auto track = [&](const char* key, std::int32_t changes) {
+        cmap_track_handle_t tracker = 0;  // ends with the handle
+        return check_corosync(
+            change_cmap_handles(cmap_track_add, map, key, changes, notify, made.get(), &tracker),
+            "cmap_track_add");
+    };
+    CFSGATE_TRY(track(kNodePrefix.data(), kAnyChange | CMAP_TRACK_PREFIX));
+    for (const char* const key : {"totem.config_version", kReloadInProgressKey})
+        CFSGATE_TRY(track(key, kAnyChange));
     return made;
 }
 

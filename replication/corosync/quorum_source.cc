@@ -8,8 +8,8 @@
 #include <corosync/votequorum.h>
 
 #include "replication/corosync/corosync_error.h"
+#include "replication/corosync/handle_tables.h"
 #include "store/base/contain.h"
-#include "store/base/mutex.h"
 
 namespace cfsgate::replication {
 
@@ -48,9 +48,6 @@ Votes to_facts(const votequorum_info& info) {
 }  // namespace
 
 Result<std::unique_ptr<QuorumSource>> QuorumSource::connect(OnQuorum on_quorum) {
-    // The library makes its table of handles with the first one, without a lock.
-    static Mutex mutex;
-    const MutexLock lock(mutex);
     std::unique_ptr<QuorumSource> made(new QuorumSource(std::move(on_quorum)));
     quorum_callbacks_t callbacks{};
     callbacks.quorum_notify_fn = [](quorum_handle_t from, std::uint32_t quorate, std::uint64_t,
@@ -65,7 +62,8 @@ Result<std::unique_ptr<QuorumSource>> QuorumSource::connect(OnQuorum on_quorum) 
     };
     std::uint32_t type = 0;
     quorum_handle_t quorum = 0;
-    CFSGATE_TRY(check_corosync(quorum_initialize(&quorum, &callbacks, &type), "quorum_initialize"));
+    CFSGATE_TRY(check_corosync(change_quorum_handles(quorum_initialize, &quorum, &callbacks, &type),
+                               "quorum_initialize"));
     made->quorum_ = quorum;
     if (type != QUORUM_SET) {
         return fail(Errno::NotSupported, "corosync.conf has no quorum provider");
@@ -74,7 +72,8 @@ Result<std::unique_ptr<QuorumSource>> QuorumSource::connect(OnQuorum on_quorum) 
     // Some versions of the library dereference the pointer without checking it (corosync issue 838).
     votequorum_callbacks_t no_callbacks{};
     CFSGATE_TRY(
-        check_corosync(votequorum_initialize(&votequorum, &no_callbacks), "votequorum_initialize"));
+        check_corosync(change_quorum_handles(votequorum_initialize, &votequorum, &no_callbacks),
+                       "votequorum_initialize"));
     made->votequorum_ = votequorum;
     CFSGATE_TRY(check_corosync(quorum_fd_get(quorum, &made->descriptor_), "quorum_fd_get"));
     CFSGATE_TRY(check_corosync(quorum_context_set(quorum, made.get()), "quorum_context_set"));
@@ -83,8 +82,8 @@ Result<std::unique_ptr<QuorumSource>> QuorumSource::connect(OnQuorum on_quorum) 
 }
 
 QuorumSource::~QuorumSource() {
-    if (votequorum_) votequorum_finalize(*votequorum_);
-    if (quorum_) quorum_finalize(*quorum_);
+    if (votequorum_) change_quorum_handles(votequorum_finalize, *votequorum_);
+    if (quorum_) change_quorum_handles(quorum_finalize, *quorum_);
 }
 
 Status QuorumSource::dispatch() {

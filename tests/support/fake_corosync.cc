@@ -64,6 +64,7 @@ struct FakeCorosync::State {
     std::deque<FakeRequest> requests;
     bool joins_refused = false;
     bool messages_refused = false;
+    std::function<void(const std::string&)> handle_changed = [](const std::string&) {};
 
     std::unique_ptr<EventQueue> quorum_events;
     quorum_callbacks_t quorum_callbacks{};
@@ -204,6 +205,10 @@ void FakeCorosync::refuse_messages(bool refuse) {
     state_->messages_refused = refuse;
 }
 
+void FakeCorosync::on_handle_change(std::function<void(const std::string&)> report) {
+    state_->handle_changed = std::move(report);
+}
+
 std::optional<FakeRequest> FakeCorosync::take_request() {
     const Lock lock(state_->mutex);
     if (state_->requests.empty()) return std::nullopt;
@@ -293,6 +298,7 @@ cs_error_t cpg_mcast_joined(cpg_handle_t handle, cpg_guarantee_t, const iovec* p
 
 cs_error_t quorum_initialize(quorum_handle_t* handle, quorum_callbacks_t* callbacks,
                              std::uint32_t* type) {
+    state().handle_changed(__func__);
     const Lock lock(state().mutex);
     *handle = 1;
     *type = QUORUM_SET;
@@ -302,6 +308,7 @@ cs_error_t quorum_initialize(quorum_handle_t* handle, quorum_callbacks_t* callba
 }
 
 cs_error_t quorum_finalize(quorum_handle_t) {
+    state().handle_changed(__func__);
     const Lock lock(state().mutex);
     state().quorum_events.reset();
     return CS_OK;
@@ -333,12 +340,16 @@ cs_error_t quorum_dispatch(quorum_handle_t, cs_dispatch_flags_t) {
 }
 
 cs_error_t votequorum_initialize(votequorum_handle_t* handle, votequorum_callbacks_t* callbacks) {
+    state().handle_changed(__func__);
     if (callbacks == nullptr) return CS_ERR_INVALID_PARAM;
     *handle = 1;
     return CS_OK;
 }
 
-cs_error_t votequorum_finalize(votequorum_handle_t) { return CS_OK; }
+cs_error_t votequorum_finalize(votequorum_handle_t) {
+    state().handle_changed(__func__);
+    return CS_OK;
+}
 
 cs_error_t votequorum_getinfo(votequorum_handle_t, unsigned int, votequorum_info* info) {
     const Lock lock(state().mutex);
@@ -352,6 +363,7 @@ cs_error_t votequorum_getinfo(votequorum_handle_t, unsigned int, votequorum_info
 }
 
 cs_error_t cmap_initialize(cmap_handle_t* handle) {
+    state().handle_changed(__func__);
     const Lock lock(state().mutex);
     *handle = 1;
     state().map_events = std::make_unique<cfsgate::test::EventQueue>();
@@ -362,11 +374,13 @@ cs_error_t cmap_initialize(cmap_handle_t* handle) {
 constexpr cmap_handle_t kStatistics = 2;
 
 cs_error_t cmap_initialize_map(cmap_handle_t* handle, cmap_map_t) {
+    state().handle_changed(__func__);
     *handle = kStatistics;
     return CS_OK;
 }
 
 cs_error_t cmap_finalize(cmap_handle_t handle) {
+    state().handle_changed(__func__);
     const Lock lock(state().mutex);
     if (handle != kStatistics) state().map_events.reset();
     return CS_OK;
@@ -383,6 +397,7 @@ cs_error_t cmap_dispatch(cmap_handle_t, cs_dispatch_flags_t) {
 
 cs_error_t cmap_track_add(cmap_handle_t, const char*, std::int32_t, cmap_notify_fn_t notify,
                           void* user, cmap_track_handle_t* handle) {
+    state().handle_changed(__func__);
     const Lock lock(state().mutex);
     *handle = 1;
     state().map_changed = notify;

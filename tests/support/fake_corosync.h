@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -54,6 +55,9 @@ public:
     void refuse_to_join(bool refuse);
     /// So is each message.
     void refuse_messages(bool refuse);
+    /// Reports, on the caller's thread, each function of libcmap, libquorum and libvotequorum that
+    /// creates or destroys a handle. Set it before another thread calls one.
+    void on_handle_change(std::function<void(const std::string& function)> report);
 
     /// The next thing that the daemon has asked for; nothing if there is none.
     std::optional<FakeRequest> take_request();

@@ -233,6 +233,7 @@ cfsgate_test(cluster_sequencer_test PROGRAM replication
   SOURCES
     ${PROJECT_SOURCE_DIR}/tests/support/fake_corosync.cc
     replication/cluster_sequencer_test.cc
+    replication/corosync/handle_tables_test.cc
     replication/corosync/link_states_test.cc
     replication/corosync/node_list_test.cc
   LIBRARIES cfsgate_replication cfsgate_test_support PkgConfig::COROSYNC)
