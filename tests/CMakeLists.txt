@@ -76,10 +76,11 @@ cfsgate_background_job(build.unit build 20000000
 cfsgate_background_job(build.slow_unit build 15000000
   "exec '${CMAKE_COMMAND}' --build '${PROJECT_BINARY_DIR}' --target unit_tests")
 cfsgate_tier(ci build.slow_unit)
-# The only preset with the machine's default compiler, which can be newer than Debian's.
-cfsgate_background_job(build.debug build 10000000
+# The only preset with the machine's default compiler, which can be newer than Debian's. It is a
+# check, because a build runs only if another entry requires it.
+cfsgate_background_job(check.debug_preset check 100000
   ". scripts/lib/build.sh && build_preset debug programs")
-cfsgate_tier(long build.debug)
+cfsgate_tier(long check.debug_preset)
 if(CFSGATE_SANITIZER_TESTS)
   foreach(preset asan tsan)
     cfsgate_background_job(build.${preset} build 10000000
