@@ -33,7 +33,7 @@ import cluster_lab  # noqa: E402
 from cluster_lab import DISK, QNETD, LabError, Process, forking, wait_for  # noqa: E402,F401
 
 
-SANITIZER_REPORT = re.compile(r"(?:(?:ERROR|WARNING): \w+Sanitizer|: runtime error:).{0,8000}", re.DOTALL)
+SANITIZER_REPORT = re.compile(r"(?:(?:ERROR|WARNING): \w+Sanitizer|: runtime error:).{0,50000}", re.DOTALL)
 ha_reports = []  # a line for each cluster that was up, for the end of the run
 
 
