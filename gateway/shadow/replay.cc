@@ -8,6 +8,7 @@
 
 #include "store/model/operation_text.h"
 #include "store/model/path.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::gateway::shadow {
 namespace {
@@ -121,6 +122,15 @@ bool is_same_call(const Operation& one, const Operation& other) {
     return one.index() == other.index() && std::visit(path, one) == std::visit(path, other);
 }
 
+/// Whether libfuse has turned the deletion `call` into `seen`, as it does if the file is open. A file
+/// counts as open for a moment after close(2) has returned.
+bool is_deferred_deletion(const Operation& call, const Operation& seen) {
+    const auto* const deletion = std::get_if<Delete>(&call);
+    const auto* const rename = std::get_if<Rename>(&seen);
+    return deletion != nullptr && rename != nullptr && rename->path == deletion->path &&
+           is_hidden_by_fuse(split_path(rename->target).name);
+}
+
 }  // namespace
 
 Result<Replay> replay_transaction(store::Store& store, const store::PrivateCopy& after,
@@ -138,7 +148,8 @@ Result<Replay> replay_transaction(store::Store& store, const store::PrivateCopy&
     if (!operation && operation.error().code == Errno::NotFound) return Replay();
     if (!operation) return tl::unexpected(operation.error());
     const bool sets_time = std::holds_alternative<SetMtime>(*operation);
-    const bool is_own = own && is_same_call(own->operation, *operation);
+    const bool is_own = own && (is_same_call(own->operation, *operation) ||
+                                is_deferred_deletion(own->operation, *operation));
     store::Store::Annotate annotate;
     if (is_own && !own->note.empty())
         annotate = [note = own->note](const store::ReadView&, const store::Applied&) {

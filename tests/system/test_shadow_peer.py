@@ -183,6 +183,22 @@ def test_undo_does_not_offer_to_reverse_its_own_repair(mistake):
         assert sorted(os.listdir(f"{ring[1].tree}/files")) == ["a", "b", "c"]
 
 
+@pytest.mark.parametrize("mistake", ["cp a b; cp a c", "echo new > b; echo new > a"])
+def test_an_undo_of_an_open_file_is_recorded_as_an_undo(mistake):
+    """libfuse renames an open file before it deletes or replaces it."""
+    with pmxcfs_cluster() as ring:
+        files = f"{ring[1].tree}/files"
+        os.makedirs(f"{ring[1].tree}/priv/lock")
+        os.mkdir(files)
+        cfs.write(f"{files}/a", b"old\n")
+        shadow = NodeShadow(ring[1])
+        ring[1].exec("sh", "-ec", f"cd /etc/pve/files; {mistake}", check=True)
+        with open(f"{files}/{mistake[-1]}", "rb"):
+            offered = shadow.client("undo", "files").stdout.partition("--edit ")[2].split()[0]
+        assert "neighboring" not in shadow.client("undo", "--edit", offered).stdout
+        assert cfs.read(f"{files}/a") == b"old\n"
+
+
 def test_an_append_directly_after_an_undo_is_its_own_edit():
     with pmxcfs_cluster() as ring:
         os.makedirs(f"{ring[1].tree}/priv/lock")
