@@ -176,6 +176,7 @@ def test_a_rollback_keeps_the_present_ha_locks(ring):
     cfsgate(n3, "backup", f"{ring.directory}/backup")
     for path in (lock(n1, "manager"), lock(n3)):
         os.rmdir(path)
+    cfsgate(n2, "sync")
     for path in (lock(n2, "manager"), lock(n2)):
         os.mkdir(path)
     save(n1, "mistake.cfg", "wrong")
