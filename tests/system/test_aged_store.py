@@ -89,7 +89,8 @@ def test_the_state_of_a_month_ago_is_found(make_daemon):
     aged_stores.copy_to(daemon.state)
     daemon.start()
     guest = "nodes/n1/qemu-server/100.conf"  # saved every third day
-    edit = daemon.request("history", path=guest)["edits"][10]
-    for time, memory in (edit["time"], 603), (edit["time"] - 1, 573):
+    # 28 days old. The edit before it is older than history-days, and may have expired.
+    edit = daemon.request("history", path=guest)["edits"][9]
+    for time, memory in (edit["time"], 633), (edit["time"] - 1, 603):
         at = datetime.datetime.fromtimestamp(time).astimezone().isoformat()
         assert f"memory: {memory}\n" in daemon.client("show", f"{guest}@{at}").stdout
