@@ -212,6 +212,16 @@ def await_idle_disk(node, text):
     cfs.wait_for(is_idle, "config.db is up to date", 30, every=0.1)
 
 
+def await_audit_log(node, record):
+    """Until no entry up to this journal record is due. Otherwise the next daemon logs it, and the
+    audit log's two flushes, for which no lock waits, can use up those of the restart."""
+    def is_logged():
+        position = cfs.read(f"{node.disk()}/audit-position").decode()
+        after, *held = map(int, re.findall(r"^(?:after|held) (\d+)$", position, re.MULTILINE))
+        return after >= record and all(one > record for one in held)
+    cfs.wait_for(is_logged, "the audit log has the save", 30, every=0.1)
+
+
 @pytest.mark.ci
 @pytest.mark.needs(cluster.why_not)
 @pytest.mark.lane("cluster")
@@ -228,9 +238,11 @@ def test_a_lock_waits_for_few_flushes_and_no_fork_is_reported():
             os.makedirs(lock_of(one))
         joined = glob.glob(f"{node.disk()}/lost.*")  # a new store has nothing in common
         for meanwhile in ("nothing", "heartbeats", "saves"):
+            forks.save(node, "storage.cfg", f"before {meanwhile}")
+            record = status(node)["store"]["journal"]["appended"]
             # An open lineage counts the repeated save as a change too.
-            for _ in range(2):
-                forks.save(node, "storage.cfg", f"before {meanwhile}")
+            forks.save(node, "storage.cfg", f"before {meanwhile}")
+            await_audit_log(node, record)
             await_idle_disk(node, f"before {meanwhile}")
             version = status(node)["tree"]["version"]
             cfs.write(f"{node.root}/run/flushes", b"")
