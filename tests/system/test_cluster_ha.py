@@ -8,11 +8,28 @@ import signal
 import pytest
 
 import cluster
+import ha_agents
 import machines
+from test_ha import wait_held
 
 pytestmark = [pytest.mark.ci, pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
 UNITS = ("pve-ha-lrm", "pve-ha-crm")
+MANAGER_LOCK = "ha_manager_lock"
+
+
+class Hosts(machines.Machines):
+    """A host that has left has its own tree, so its locks are judged apart from the cluster's."""
+
+    agents_outside = frozenset()  # (node name, process ID)
+
+    def agents_said(self):
+        for line in super().agents_said():
+            if line.startswith("{"):
+                event = json.loads(line)
+                if (event["node"], event["process"]) in self.agents_outside:
+                    event["lock"] = f"{event['node']}:{event['lock']}"
+                yield json.dumps(event)
 
 
 def write(node, path, text):
@@ -39,7 +56,7 @@ def processes(node):
 
 @pytest.mark.seconds(600)
 def test_agents_rest_while_the_ring_could_part():
-    with machines.Machines(3) as hosts:
+    with Hosts(3) as hosts:
         first, _, third = hosts.nodes
         first.cfsgate("cluster", "create", "lab")
         for node in hosts.nodes[1:]:
@@ -77,3 +94,10 @@ def test_agents_rest_while_the_ring_could_part():
         assert refused.returncode == 1 and "--stop-ha" in refused.stdout
         third.cfsgate("cluster", "leave", "--rest-ha")
         assert machines.nodes(first) == {"n1": (2, True), "n2": (1, True)}
+
+        # Both sides have a manager again. A lock that an agent took as it stopped must expire first.
+        hosts.agents_outside = {(third.name, int(process)) for process in processes(third)}
+        assert len(hosts.agents_outside) == len(UNITS), "leave did not restart the HA services on n3"
+        seconds = ha_agents.FREE_WITHIN + 30
+        _, taken = wait_held(hosts, f"n3:{MANAGER_LOCK}", seconds=seconds)
+        wait_held(hosts, MANAGER_LOCK, since=taken, seconds=seconds)
