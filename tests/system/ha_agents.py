@@ -311,9 +311,11 @@ def judge(lines):
         if event["event"] == "fenced" and not event["rightly"]:
             problems.append(f"{event['node']} would have been fenced: {name} was not renewed for "
                             f"{event['gap']:.0f} s")
+        before = holders.get(name)
+        if event["event"] == "freed" and before and (before["node"], before["process"]) == who:
+            del holders[name]
         if event["event"] not in ("taken", "renewed"):
             continue
-        before = holders.get(name)
         if before and (before["node"], before["process"]) != who:
             since = event["at"] - before["at"]
             alive = ends[(before["node"], before["process"])] > event["at"]

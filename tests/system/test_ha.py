@@ -48,6 +48,13 @@ def test_two_holders(taken, last, problem):
     assert bool(verdict.problems) == problem
 
 
+@pytest.mark.parametrize("freed_by,problem", [("n1", False), ("n3", True)])
+def test_only_its_holder_frees_a_lock(freed_by, problem):
+    verdict = ha_agents.judge(said((0, "n1", 5, "taken", "m"), (8, freed_by, 5, "freed", "m"),
+                                   (9, "n2", 5, "taken", "m"), (10, "n1", 5, "freed", "a")))
+    assert bool(verdict.problems) == problem
+
+
 def test_an_agent_that_was_held_up_does_not_count_that(monkeypatch):
     now = [100.0]
     monkeypatch.setattr(ha_agents.time, "monotonic", lambda: now[0])
