@@ -3,7 +3,8 @@
 
 CFSGATE_SUITES names a directory, outside of /tmp or in it, with what is to run, each built in place:
 
-    cthon04/        Connectathon: basic/test1... and special/op_unlk... built, general/ with its sources
+    cthon04/        Connectathon: basic/test1..., special/op_unlk... and lock/tlocklfs built, general/ with
+                    its sources
     xfstests/       ltp/fsx and ltp/fsstress built
     pjdfstest/      pjdfstest built, and tests/
 
