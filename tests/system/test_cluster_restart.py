@@ -362,7 +362,7 @@ def test_files_that_other_nodes_keep_replacing_open_during_handovers(ring):
         read = f"open('{path}').close()"
         callers += [n2.spawn("python3", "-c", REPEATER.format(nice=0, call=replace)),
                     n1.spawn("python3", "-c", REPEATER.format(nice=19, call=read))]
-    for _ in range(30):
+    for _ in range(30 if cfs.LONG else 8):
         n1.suspend_service()
         n1.start_service()
         await_group(n1, n2, n3)
