@@ -6,8 +6,8 @@ set(CFSGATE_TEST_SECONDS 1200)
 # The run itself builds build/asan and build/tsan, so that one summary covers everything.
 option(CFSGATE_SANITIZER_TESTS "Also run the tests of the asan and tsan presets from this build" OFF)
 
-# These programs take long to compile and to run, so they belong to the `ci` tier.
-set(CFSGATE_SLOW_PROGRAMS unit_replication unit_store_faults)
+# These programs take long to compile or to run, so they belong to the `ci` tier.
+set(CFSGATE_SLOW_PROGRAMS unit_replication unit_store_faults replay)
 
 # Moves tests from the default tier to `ci` or `long`. System tests use a marker instead.
 function(cfsgate_tier tier)
@@ -52,10 +52,10 @@ function(cfsgate_register_test preset kind name program)
     ENVIRONMENT GTEST_OUTPUT=xml:${PROJECT_BINARY_DIR}/Testing/results/${test}.xml
     ENVIRONMENT_MODIFICATION ASAN_OPTIONS=set:detect_stack_use_after_return=0
     FAIL_REGULAR_EXPRESSION "  SKIPPED ")
-  if(preset STREQUAL "asan" OR fixture STREQUAL "build.slow_unit")
-    cfsgate_tier(ci ${test})
-  elseif(preset STREQUAL "tsan")
+  if(NOT preset STREQUAL "here")
     cfsgate_tier(long ${test})
+  elseif(program IN_LIST CFSGATE_SLOW_PROGRAMS)
+    cfsgate_tier(ci ${test})
   endif()
 endfunction()
 
@@ -100,15 +100,16 @@ function(cfsgate_fuzz name)
   endif()
   # With the product's flags, so that UBSan also checks the product's templates here.
   add_library(replay_${name} OBJECT EXCLUDE_FROM_ALL ${ARG_SOURCES})
+  cfsgate_cold_code(replay_${name})
   target_link_libraries(replay_${name} PUBLIC ${ARG_LIBRARIES})
-  target_precompile_headers(replay_${name} REUSE_FROM hot_headers)
+  target_precompile_headers(replay_${name} REUSE_FROM cold_headers)
   target_compile_definitions(replay_${name} PRIVATE ${ARG_DEFINITIONS})
   # As one word, which scripts/lint does not take for a macro of all sources.
   target_compile_options(replay_${name} PRIVATE --define-macro=LLVMFuzzerTestOneInput=replay_${name})
   target_link_libraries(replay PRIVATE replay_${name})
-  set(preset here)
+  set(command replay ${name} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
+  cfsgate_register_test(here fuzz ${name} ${command})
   if(CFSGATE_SANITIZER_TESTS)
-    set(preset asan)
+    cfsgate_register_test(asan fuzz ${name} ${command})
   endif()
-  cfsgate_register_test(${preset} fuzz ${name} replay ${name} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
 endfunction()

@@ -86,10 +86,7 @@ if(CFSGATE_SANITIZER_TESTS)
     cfsgate_background_job(build.${preset} build 10000000
       ". scripts/lib/build.sh && build_preset ${preset} sanitized_tests")
   endforeach()
-  cfsgate_tier(ci build.asan)
-  cfsgate_tier(long build.tsan)
-else()
-  add_dependencies(default_unit_tests replay)
+  cfsgate_tier(long build.asan build.tsan)
 endif()
 
 # What scripts/test builds before it starts CTest: for the default tier, and also for any other.

@@ -34,7 +34,6 @@ LANES = {
 PRIORITIES = {"alone": 2e6, "timers": 1e6}
 # For fixtures, and for all tests of a file that have no limit of their own.
 FILE_SECONDS = 900
-SANITIZER_TIERS = {"asan": "ci", "tsan": "long"}
 SLOWDOWN = 3  # of a guest kernel or a sanitizer
 
 
@@ -127,17 +126,14 @@ def entries_of(items, build, with_sanitizers):
         groups[stem, tiers.tier_of(item), own_name(item)].append(item)
     for (stem, tier, own), group in groups.items():
         name = f"system.{stem}" + ("" if tier == tiers.DEFAULT else f".{tier}") + own
-        plain = Entry(name, tier, build, group, sanitized=False)
         marker = group[0].get_closest_marker("sanitizers")
         if with_sanitizers and marker:
             applicable = [one for one in group if not one.get_closest_marker("without_sanitizers")]
             for preset in marker.args:
                 other = os.path.join(os.path.dirname(build), preset)
-                runs_in = SANITIZER_TIERS[preset] if tier in (tiers.DEFAULT, "ci") else tier
+                runs_in = "long" if tier in (tiers.DEFAULT, "ci") else tier
                 yield Entry(f"{preset}.{name}", runs_in, other, applicable, sanitized=True)
-            if tier == "ci" and "asan" in marker.args and applicable == group:
-                plain.tier = "long"  # it would only repeat the sanitizer's run
-        yield plain
+        yield Entry(name, tier, build, group, sanitized=False)
 
 
 def main():
