@@ -74,7 +74,7 @@ cfsgate_tier(ci check.lint check.lint_python)
 cfsgate_background_job(build.unit build 20000000
   "exec '${CMAKE_COMMAND}' --build '${PROJECT_BINARY_DIR}' --target default_unit_tests")
 cfsgate_background_job(build.slow_unit build 15000000
-  "exec '${CMAKE_COMMAND}' --build '${PROJECT_BINARY_DIR}' --target unit_tests")
+  "exec '${CMAKE_COMMAND}' --build '${PROJECT_BINARY_DIR}' --target unit_tests replay")
 cfsgate_tier(ci build.slow_unit)
 # The only preset with the machine's default compiler, which can be newer than Debian's. It is a
 # check, because a build runs only if another entry requires it.
@@ -99,5 +99,5 @@ add_custom_target(further_tools DEPENDS
 if(CFSGATE_SANITIZE STREQUAL "thread")
   add_custom_target(sanitized_tests DEPENDS cfsgated unit_replication unit_gateway power_disk ghost_shim)
 elseif(CFSGATE_SANITIZE)
-  add_custom_target(sanitized_tests DEPENDS programs unit_tests fault_shim)
+  add_custom_target(sanitized_tests DEPENDS programs unit_tests replay fault_shim)
 endif()

@@ -2,7 +2,6 @@
 add_executable(replay replay_main.cc)
 set_target_properties(replay PROPERTIES ENABLE_EXPORTS ON)
 target_link_libraries(replay PRIVATE ${CMAKE_DL_LIBS})
-add_dependencies(unit_tests replay)
 
 cfsgate_fuzz(backup
   SOURCES backup.cc
