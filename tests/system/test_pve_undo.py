@@ -308,6 +308,10 @@ def test_an_ha_guest():
         pve.start_ha()
         first.sh("ha-manager set vm:100 --state stopped")
         pve.wait(lambda: not pve.hosts_of(100), 240, "HA has stopped the guest")
+        # qmeventd runs `qm cleanup` some seconds later. If the guest runs again by then, that
+        # command holds the guest's lock for 30 s, and `qm set` times out.
+        pve.wait(lambda: "Finished cleanup for 100" in first.log("system", last=1 << 24), 120,
+                 "qmeventd has cleaned up after the guest")
         assert "guest 100: HA " in second.sh("cfsgate undo ha/resources.cfg")
         pve.wait(lambda: pve.hosts_of(100), 240, "HA has started the guest")
         pve.wait(lambda: "HA shuts it down" in first.exec(
