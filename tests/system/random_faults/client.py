@@ -21,6 +21,7 @@ import zlib
 import nfs_rpc
 
 MOUNT = "/etc/pve"
+UNKNOWN_INODE = 0xffffffff  # in the listings of pmxcfs
 NFS_PORT = 2049
 NFS3ERR_JUKEBOX = 10008
 OK, WRONG, NOT_TRUNCATED = "ok", "wrong", "not truncated"
@@ -134,7 +135,7 @@ class Fuse(Interface):
             if error.errno not in (errno.EACCES, errno.ENOENT, errno.ESTALE):
                 raise
             return False  # another node holds the lock, or has released it meanwhile
-        return inode in self._call(listed)
+        return not {inode, UNKNOWN_INODE}.isdisjoint(self._call(listed))
 
 
 class Nfs(Interface):
