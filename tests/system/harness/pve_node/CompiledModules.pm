@@ -16,12 +16,32 @@ package PVE::RS::SDN::Fabrics {
     sub config { bless {} }
     sub running_config { bless {} }
     sub status { {} }
-    sub to_sections { ({}, {}) }
+    sub to_sections { +{} }
     sub list_all { ({}, {}) }
     sub enabled_daemons { [] }
     sub get_interfaces_etc_network_config { '' }
+    sub get_wireguard_raw_config { +{} }
     sub to_raw { '' }
     sub AUTOLOAD { undef }
+}
+package PVE::RS::SDN::PrefixLists {
+    sub config { bless {} }
+    sub running_config { bless {} }
+    sub to_sections { +{} }
+    sub list { +{} }
+    sub to_raw { '' }
+}
+package PVE::RS::SDN::RouteMaps {
+    sub config { bless {} }
+    sub running_config { bless {} }
+    sub to_sections { +{} }
+    sub list { +{} }
+    sub to_raw { '' }
+}
+package PVE::RS::SDN::WireGuard::PrivateKeys {
+    sub config { bless {} }
+    sub cleanup { 0 }
+    sub to_raw { '' }
 }
 package PVE::RS::TFA {
     sub new { bless { raw => $_[1] } }
