@@ -203,7 +203,7 @@ struct ClusterFacts {
     bool is_foreign = false;  ///< stays out of the group, because its state has another cluster ID
     AckLimit ack_limit = AckLimit::Unknown;
     bool requires_majority = false;       ///< configuration changes are refused without one
-    std::uint64_t awaiting_rotation = 0;  ///< applied here, not answered yet (Ack::Rotation)
+    std::uint64_t awaiting_rotation = 0;  ///< applied here, not answered yet (rotation_gate.h)
     std::uint64_t rotations = 0;          ///< markers that came back since the start
     std::uint64_t in_flight = 0;          ///< own changes that are sent and not delivered
     std::uint64_t held = 0;               ///< own changes that wait to be sent

@@ -9,6 +9,7 @@
 #include "replication/apply/prepare.h"
 #include "replication/core/purge_message.h"
 #include "store/model/digest.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::replication {
 namespace {
@@ -84,7 +85,10 @@ ClusterNode::ClusterNode(store::Store& store, ClusterOptions options, NodePorts&
 
 void ClusterNode::submit(Submission submission, Completion done) {
     if (!quorate()) return done(fail(Errno::NoAccess, "this node has no quorum"));
-    if (options_.ack == Ack::Rotation && submission.need >= Need::Agreed) {
+    // A lock that only a minority has received could be granted again by the majority. A lost
+    // renewal or release does not admit a second holder before the lease ends.
+    if (takes_lock(submission.operation) ||
+        (options_.ack == Ack::Rotation && submission.need >= Need::Agreed)) {
         done = rotation_.keep_back(std::move(done));
     }
     done = majority_.keep_back(submission, std::move(done));

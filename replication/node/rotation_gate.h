@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// `--ack=rotation`: a change is answered when a message that was sent after its delivery here has
-// come back in order.
+// A new lock, and every change with `--ack=rotation`, is answered when a message that was sent after
+// its delivery here has come back in order.
 //
 // Delivery is agreed, not safe: a change may come back to its sender and to nobody else, where the
 // sender is cut off in that moment. A message that the sender can only send when the token has been

@@ -178,6 +178,11 @@ bool is_volatile(const Operation& operation) {
            std::visit([&](const auto& one) { return qualifies(one.path); }, operation);
 }
 
+bool takes_lock(const Operation& operation) {
+    const auto* const make = std::get_if<MakeDirectory>(&operation);
+    return make != nullptr && is_below_lock_directory(make->path);
+}
+
 bool has_trait(std::string_view path, PathTrait trait) {
     return (rule_for(path).rule.traits & trait_set(trait)) != 0;
 }

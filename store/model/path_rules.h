@@ -38,6 +38,8 @@ bool changes_configuration(const Operation& operation);
 /// Whether it affects only locks and paths with the trait Heartbeat, or their temporary files. Such a
 /// change causes no flush: a power failure may bring back an older state.
 bool is_volatile(const Operation& operation);
+/// Whether it acquires a cluster-wide lock.
+bool takes_lock(const Operation& operation);
 
 enum class PathTrait : std::uint16_t {
     Routine = 1,      ///< services rewrite it by themselves, so a difference is no fork

@@ -120,6 +120,28 @@ protected:
             answer = outcome ? std::nullopt : std::optional(outcome.error().code);
         });
     }
+    void submit(Operation operation) {
+        settle();  // after its first sync, the node needs a turn to notice that it can send
+        Submission submission;
+        submission.operation = std::move(operation);
+        submission.need = Need::Agreed;
+        node->submit(std::move(submission),
+                     [this](const Result<Outcome>& outcome) { outcomes.push_back(outcome); });
+        settle();
+    }
+    /// Answers the ordered changes as the applier would, without applying them.
+    void answer_ordered(const Result<Outcome>& result) {
+        for (Work& work : node->take_works()) {
+            auto* const change = std::get_if<OrderedChange>(&work);
+            if (change != nullptr && change->own) change->own->done(result);
+        }
+        settle();
+    }
+    static Outcome applied() {
+        Outcome outcome;
+        outcome.sequence = Sequence(1);
+        return outcome;
+    }
     static std::size_t changes_in(const std::vector<Work>& works) {
         return static_cast<std::size_t>(std::count_if(
             works.begin(), works.end(),
@@ -150,6 +172,7 @@ protected:
     Wire values_wire;
     std::optional<Votes> known_votes;
     std::optional<Errno> answer;
+    std::vector<Result<Outcome>> outcomes;
     std::size_t handed_over = 0;
     std::ostringstream logged;
     std::optional<ClusterNode> node;
@@ -172,6 +195,39 @@ TEST_F(ClusterNodeTest, WhatWasNotSentBeforeQuorumWentIsNeverSent) {
     create("later");
     settle();
     EXPECT_EQ(changes_in(node->take_works()), 1U);
+}
+
+TEST_F(ClusterNodeTest, ALockIsGrantedWhenItsMarkerIsBack) {
+    start();
+    submit(MakeDirectory{"priv/lock/file-storage_cfg"});
+    answer_ordered(applied());
+    ASSERT_TRUE(outcomes.empty());
+    answer_ordered(fail(Errno::NotFound));
+    ASSERT_EQ(outcomes.size(), 1U);
+    EXPECT_TRUE(outcomes[0]);
+}
+
+TEST_F(ClusterNodeTest, ALockIsNotGrantedIfQuorumIsLostBeforeItsMarker) {
+    start();
+    submit(MakeDirectory{"priv/lock/file-storage_cfg"});
+    wire.blocked = true;
+    answer_ordered(applied());
+    node->on_quorum(false, {NodeId(1)});
+    settle();
+    ASSERT_EQ(outcomes.size(), 1U);
+    ASSERT_FALSE(outcomes[0]);
+    EXPECT_EQ(outcomes[0].error().code, Errno::TimedOut);
+}
+
+TEST_F(ClusterNodeTest, ARefusalARenewalAndAReleaseOfALockNeedNoMarker) {
+    start();
+    submit(MakeDirectory{"priv/lock/held"});
+    answer_ordered(fail(Errno::Exists));
+    submit(SetMtime{"priv/lock/own", 1700000000});
+    submit(Delete{"priv/lock/own"});
+    answer_ordered(applied());
+    EXPECT_EQ(outcomes.size(), 3U);
+    EXPECT_EQ(changes_in(node->take_works()), 0U);
 }
 
 TEST_F(ClusterNodeTest, WorkFromBeforeALeaveReachesTheApplierBeforeItsRestart) {
