@@ -293,6 +293,16 @@ def fill_shadows_disk(node):
                  "the shadow has noticed", 30, every=0.2)
 
 
+def poll_ipc(node):
+    """Connects to pmxcfs regularly, as pvestatd does on a real host.
+
+    The two event loops of pmxcfs race on libqb's static count of expired timers. The IPC loop can
+    then sleep until the next connection, and does not notice that pmxcfs has been told to stop.
+    """
+    node.spawn("sh", "-c", "while sleep 2; do "
+               "perl -MPVE::IPCC -e 'PVE::IPCC::ipcc_send_rec(1)' 2>/dev/null; done")
+
+
 @pytest.mark.seconds(400)
 @pytest.mark.needs(prerequisites.proxmox_tools)
 @pytest.mark.parametrize("disable", [stop_shadow, kill_shadow, fill_shadows_disk])
@@ -301,6 +311,7 @@ def test_a_disabled_shadow_does_not_affect_pmxcfs(disable, tmp_path):
         first, second = hosts.nodes
         for node in hosts.nodes:
             proxmox_tools.install(node, os.environ["CFSGATE_PEER"])
+            poll_ipc(node)
             node.exec("pvecm", "updatecerts", check=True, timeout=200)
             if stopped := disable(node):
                 stack.callback(stopped.send, signal.SIGCONT)
